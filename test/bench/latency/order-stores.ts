@@ -43,10 +43,11 @@ export function ourOrders(main: string): OrderSystem {
       await session.ready();
       void session.append(streamOf(n % STREAMS), [eventOf(n % STREAMS)]);
     }
-  });
+  }, main);
   return {
     name: main,
-    filled: () => keepFilled('orders-graveyar', fill),
+    // An earlier release cannot open the store of a later one.
+    filled: () => keepFilled(`orders-${hash('md5', main).slice(0, 8)}`, fill),
     async start(directory, wrapper) {
       const server = await startServerProcess({ dataDirectory: join(directory, 'data'), main, wrapper });
       const client = new GraveyarClient(server.address);

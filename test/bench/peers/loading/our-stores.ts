@@ -6,7 +6,7 @@ import { GraveyarClient } from '../../../../src/client/index.ts';
 import type { AppendSession } from '../../../../src/client/index.ts';
 import { nth } from '../../../support/nth.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
-import { startServerProcess } from '../../../support/processes/server-process.ts';
+import { MAIN, startServerProcess } from '../../../support/processes/server-process.ts';
 import type { ServerProcess } from '../../../support/processes/server-process.ts';
 import { repeat, upTo } from '../../measure.ts';
 import { copyFilled, shopEvents, warmReads } from './data.ts';
@@ -16,9 +16,12 @@ import { read } from './our-loads.ts';
 const WARM_PASSES = 4;
 
 /** Returns a function that fills a directory with the events that `append` sends. */
-export function fillOurs(append: (session: AppendSession) => Promise<void>): (directory: string) => Promise<void> {
+export function fillOurs(
+  append: (session: AppendSession) => Promise<void>,
+  main = MAIN,
+): (directory: string) => Promise<void> {
   return async (directory) => {
-    const server = await startServerProcess({ dataDirectory: join(directory, 'data') });
+    const server = await startServerProcess({ dataDirectory: join(directory, 'data'), main });
     using client = new GraveyarClient(server.address, { deadlineMillis: 300_000 });
     try {
       const session = client.session();

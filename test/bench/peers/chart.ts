@@ -1,17 +1,10 @@
 /**
- * Draws the chart of the performance page from the output of `npm run bench -- peers --json`,
- * with the rows of `--of appends`, `--of loads` and `--of disk`:
+ * Draws the chart of the performance page from the output of `bench manual appends loads`:
  *
- * npm run --silent bench -- chart < figures.jsonl > docs/performance.svg
+ * npm run --silent bench -- chart < figures.md > docs/performance.svg
  */
 import { readFileSync } from 'node:fs';
 import { defined } from '../../../src/lib/assert.ts';
-
-interface Row {
-  readonly against: string;
-  readonly what: string;
-  readonly ratio: number;
-}
 
 const BARS = [
   ['etcd', 'SDK, 64 in flight', '64 appends at a time'],
@@ -28,12 +21,13 @@ const BARS = [
 const EQUAL_X = 440;
 const DOUBLING_WIDTH = 60;
 const ROW_HEIGHT = 24;
+const RATIO_COLUMN = 4;
 
 const lines = readFileSync(0, 'utf8').split('\n');
-const rows = lines.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line) as Row);
+const rows = lines.map((line) => line.slice('| '.length).split(' | '));
 const bars = BARS.map(([system, what, label], index) => {
-  const row = rows.find((one) => one.against.startsWith(system) && one.what === what);
-  const { ratio } = defined(row, `the row "${what}" of ${system}`);
+  const row = rows.find(([against = '', load]) => against.startsWith(system) && load === what);
+  const ratio = Number(defined(row?.[RATIO_COLUMN], `the row "${what}" of ${system}`));
   const length = Math.round(Math.log2(ratio) * DOUBLING_WIDTH);
   const y = (index + 2) * ROW_HEIGHT;
   const box = `x="${EQUAL_X + Math.min(0, length)}" y="${y - 13}" width="${Math.abs(length)}" height="16"`;

@@ -85,10 +85,9 @@ try {
   rmSync(directory, { recursive: true, force: true });
 }
 if (!values.json) {
-  console.log(
-    '| against | load | per second | ratio | rounds | servers, µs | client, µs | p50, ms | p99, ms | p99.9, ms |',
-  );
-  console.log('| --- | --- | --: | --: | --: | --: | --: | --: | --: | --: |');
+  const pairs = ['servers, µs', 'client, µs', 'p50, ms', 'p99, ms', 'p99.9, ms'].map((name) => `${name} | theirs`);
+  console.log(`| against | load | per second | theirs | ratio | rounds | ${pairs.join(' | ')} |`);
+  console.log(`| --- | --- |${' --: |'.repeat(4 + 2 * pairs.length)}`);
 }
 for (const comparison of comparisons) print(comparison);
 
@@ -169,7 +168,7 @@ function print({ what, ...sides }: Comparison): void {
     return;
   }
   const number = (value: number): string => value.toLocaleString('en', { maximumSignificantDigits: 3 });
-  const both = (key: keyof Figures): string => `${number(ours[key])} / ${number(theirs[key])}`;
+  const both = (key: keyof Figures): string => `${number(ours[key])} | ${number(theirs[key])}`;
   const range = `${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
   const costs = (['serversMicros', 'clientMicros', 'p50Millis', 'p99Millis', 'p999Millis'] as const).map(both);
   console.log(`| ${[against, what, both('perSecond'), ratio.toFixed(2), range, ...costs].join(' | ')} |`);

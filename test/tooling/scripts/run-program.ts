@@ -10,9 +10,10 @@ type Programs = Readonly<Record<string, readonly [path: string, purpose: string]
 /** The empty name is the default. */
 const SCRIPTS: Readonly<Record<string, Programs>> = {
   bench: {
+    manual: ['bench/run-manual.ts', 'all tables of the performance page, or the named parts'],
     peers: ['bench/peers/run-peers.ts', 'appends and loads, compared with etcd, NATS, UmaDB and PostgreSQL'],
     distance: ['bench/peers/run-distance.ts', 'appends on members that are 100 ms apart, compared with etcd'],
-    chart: ['bench/peers/chart.ts', 'the chart of the performance page, from the output of peers --json'],
+    chart: ['bench/peers/chart.ts', 'the chart of the performance page, from the output of manual'],
     volume: ['bench/latency/run-volume.ts', 'latency on an imitation of a network volume, compared with PostgreSQL'],
     tail: ['bench/latency/slow-appends.ts', 'what happens during the slowest appends'],
     start: ['bench/latency/command-start.ts', 'how long a command and a server of the built package take to start'],

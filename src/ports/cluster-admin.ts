@@ -147,7 +147,7 @@ export interface LeaderHint {
   readonly endpoint: string | null;
   /** This process leads and may decide appends. */
   readonly self: boolean;
-  /** Set if this process has won the election, but must first apply the entries of earlier terms. */
+  /** Set if this process has won the election, but has not yet applied the earlier entries. */
   readonly isTakingOver?: true;
   /** Set if this process has had no answer from a leader for so long that it is stuck. */
   readonly isCutOff?: true;

@@ -1,10 +1,11 @@
 // Searches over gRPC: live events, rights, erasures, interruptions, and invalid input.
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { Search, SearchProgress } from '../../../src/client/index.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { readAllRequest } from '../../../src/grpc/native/read-request.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
 import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { Cutter } from '../../support/net/connection-cutter.ts';
@@ -49,6 +50,9 @@ it('reports the same progress whether hidden events match or not', async () => {
   await admin.append('foreign', [MATCH]);
   const { createdAt } = nth(await admin.readStream('foreign').toArray(), 1);
   const at = (micros: number): object => ({ since: { createdAt: micros }, before: { createdAt: micros + 1 } });
+  // A pause of the process would add a report.
+  const stopped = vi.spyOn(systemClock, 'monotonicMillis').mockReturnValue(systemClock.monotonicMillis());
+  onTestFinished(() => stopped.mockRestore());
   for (const direction of DIRECTIONS) {
     const reportsOf = async (conditions: object): Promise<SearchProgress[]> => {
       const reports: SearchProgress[] = [];

@@ -10,6 +10,9 @@ import { createServer } from 'node:net';
 const FIRST = 12_000;
 const END = 32_000;
 const TRIES_MAX = 200;
+/** Each worker draws from its own share, because a port looks free until its server has started. */
+const WORKER = Number(process.env['VITEST_POOL_ID'] ?? 0);
+const SHARES = WORKER === 0 ? 1 : 8;
 
 const given = new Set<number>();
 
@@ -21,7 +24,7 @@ export async function freePorts(count: number): Promise<number[]> {
   for (let tries = 0; ports.length < count; tries += 1) {
     if (tries === TRIES_MAX + count)
       throw new Error(`found fewer than ${count} free ports between ${FIRST} and ${END}`);
-    const port = randomInt(FIRST, END);
+    const port = FIRST + SHARES * randomInt((END - FIRST) / SHARES) + (WORKER % SHARES);
     if (given.has(port) || !(await isFree(port))) continue;
     given.add(port);
     ports.push(port);

@@ -58,9 +58,9 @@ function daysIn(millis: number): string {
   return days === 1 ? '1 day' : `${days} days`;
 }
 
-/** Node gives undefined for an empty name, and escapes special characters as in RFC 2253. */
+/** For an empty name, Node gives undefined or no text. It escapes characters as in RFC 2253. */
 function nameIn(distinguishedName: string | undefined): string | null {
-  if (distinguishedName === undefined) return null;
+  if (distinguishedName === undefined || distinguishedName === '') return null;
   const attributes = distinguishedName.split(/\n| \+ /);
   const [common, second] = attributes.filter((attribute) => attribute.startsWith('CN='));
   if (common === undefined || second !== undefined) return attributes.join(', ');

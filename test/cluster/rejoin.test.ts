@@ -91,7 +91,8 @@ describe('a member whose volume was set back', { timeout: 300_000 }, () => {
     await own.cluster.discard((await own.cluster.status()).memberId);
     await leader.stop();
     await leader.start();
-    await cluster.leader();
+    // A member takes over only from a leader that it has heard, which a linearizable read proves.
+    await cluster.client({ discover: false }, [leader]).readAll().toArray();
     const { memberId } = await statusOf(leader);
     await cluster.client().cluster.transferLeadership(memberId);
     await cluster.leader((members) => members.some(({ id, role }) => id === memberId && role === 'leader'));

@@ -194,17 +194,23 @@ describe('memory', () => {
     const { port } = await ask('state');
     const { RawClient: Raw } = await import('../support/grpc/grpc-service.ts');
     const storm = async (): Promise<void> => {
-      const client = new Raw(`127.0.0.1:${port}`);
+      // Node closes a client's connection on which 5,000 calls wait.
+      const clients = Array.from(
+        { length: 4 },
+        () => new Raw(`127.0.0.1:${port}`, { 'grpc.use_local_subchannel_pool': 1 }),
+      );
       const request = AppendEventRequest.encode({
         streamId: 'storm',
         events: [{ ...event, data: Buffer.alloc(1_000) }],
         expectedVersion: undefined,
       }).finish();
-      const answers = await Promise.all(Array.from({ length: 10_000 }, () => client.unary('AppendEvent', request)));
+      const answers = await Promise.all(
+        clients.flatMap((client) => Array.from({ length: 2_500 }, () => client.unary('AppendEvent', request))),
+      );
       const codes = new Set(answers.map((answer) => (Buffer.isBuffer(answer) ? 0 : answer.code)));
       // Each call either succeeds or is refused as overload. None hangs or fails otherwise.
       for (const found of codes) expect([0, 8]).toContain(found);
-      client.close();
+      for (const client of clients) client.close();
     };
     const vanish = async (): Promise<void> => {
       for (let n = 0; n < 20; n++) await vanishInTheMiddle(port);

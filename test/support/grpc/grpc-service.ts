@@ -134,8 +134,9 @@ export interface RawFailure {
 export class RawClient {
   readonly client: Client;
 
-  constructor(address: string) {
+  constructor(address: string, options: Readonly<Record<string, number>> = {}) {
     this.client = new Client(address, credentials.createInsecure(), {
+      ...options,
       'grpc.max_receive_message_length': -1,
       'grpc.max_send_message_length': -1,
       'grpc.enable_retries': 0,

@@ -4,6 +4,7 @@
  */
 import { Client } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
+import { paceCalls } from './paced-calls.ts';
 
 /** Calls `drained` once it is closed, and all its calls have ended. Close it only once. */
 export class DrainingClient extends Client {
@@ -16,12 +17,13 @@ export class DrainingClient extends Client {
       users -= 1;
       if (users === 0) drained();
     };
+    const inTurn = paceCalls();
     super(target, credentials, {
       ...options,
       callInvocationTransformer(properties) {
         users += 1;
         properties.call.once('status', release);
-        return properties;
+        return inTurn(properties);
       },
     });
     this.#release = release;

@@ -22,7 +22,6 @@ import {
   DeadlineExceededError,
   GraveyarError,
   NotLeaderError,
-  OverloadedError,
   UnauthenticatedError,
   UnavailableError,
 } from '../errors.ts';
@@ -54,11 +53,6 @@ const CHECK_MILLIS = 2_000;
 const CONNECT_WAIT_MILLIS = 5_000;
 /** How long a call waits for a lookup, if a member that has answered before may forward it. */
 const LOOKUP_WAIT_MILLIS = 1_000;
-/**
- * Further calls pause and try again. From Node 24.24 on, HTTP/2 closes a connection on which 5,000
- * frames wait, and each call that the server does not take yet is such a frame.
- */
-export const UNANSWERED_CALLS_MAX = 2_000;
 const nothing = (): void => undefined;
 
 /** A unary method of a generated service, such as `AccessService.removeUser`. */
@@ -91,8 +85,6 @@ export class RpcCaller {
   readonly #readers: ReadyReaders;
   readonly #appends: SharedAppends;
   readonly #loads: SharedLoads;
-  /** The calls of their own that have had no message from the server yet. */
-  #unanswered = 0;
 
   constructor(endpoints: Endpoints, settings: ClientSettings) {
     this.#endpoints = endpoints;
@@ -120,10 +112,8 @@ export class RpcCaller {
     const encode = (): Uint8Array => method.requestSerialize(typeof message === 'function' ? message() : message);
     return this.#repeat(encode, options, purpose, async (client, request, deadline, authorization) => {
       const metadata = callMetadata(purpose === 'append' && this.#endpoints.requiresLeader, authorization);
-      this.#checkRoom();
-      this.#unanswered += 1;
-      const answer = callOnce(client, method.path, request, metadata, this.#forGrpc(deadline), options.signal);
-      return method.responseDeserialize(await answer.finally(() => (this.#unanswered -= 1)));
+      const answer = await callOnce(client, method.path, request, metadata, this.#forGrpc(deadline), options.signal);
+      return method.responseDeserialize(answer);
     });
   }
 
@@ -245,9 +235,7 @@ export class RpcCaller {
     const limit = { deadline: this.#forGrpc(deadline) };
     const metadata = callMetadata(false, authorization);
     signal?.throwIfAborted();
-    this.#checkRoom();
     const call = client.makeServerStreamRequest(path, identity, identity, asBuffer(request), metadata, limit);
-    this.#unanswered += 1;
     // A cancelled call emits one more error, after the iteration has stopped listening.
     call.on('error', nothing);
     const cancel = (): void => {
@@ -257,7 +245,6 @@ export class RpcCaller {
     let isAnswered = false;
     try {
       for await (const message of call) {
-        if (!isAnswered) this.#unanswered -= 1;
         isAnswered = true;
         this.#answered(connection);
         yield message as Buffer;
@@ -269,7 +256,6 @@ export class RpcCaller {
       signal?.throwIfAborted();
       throw this.#failed(connection, error);
     } finally {
-      if (!isAnswered) this.#unanswered -= 1;
       signal?.removeEventListener('abort', cancel);
       call.cancel();
     }
@@ -295,12 +281,6 @@ export class RpcCaller {
   /** Whether the same call may be retried after this error, with a chance to succeed. */
   mayTryAgain(error: unknown): boolean {
     return error instanceof GraveyarError && error.retryable && !this.#endpoints.givenUp;
-  }
-
-  #checkRoom(): void {
-    if (this.#unanswered < UNANSWERED_CALLS_MAX) return;
-    const message = `${UNANSWERED_CALLS_MAX} calls of this client wait for an answer; make fewer calls at once`;
-    throw new OverloadedError(message, { queue: 'calls of this client', limit: UNANSWERED_CALLS_MAX });
   }
 
   #answered(connection: Connection): void {

@@ -37,7 +37,7 @@ export function isResolvable(data: Uint8Array): boolean {
 /**
  * Fills `out` with the metadata that KurrentDB gives the link to an event in a view. It lacks the
  * members `$v`, `$c` and `$p`, by which KurrentDB's own projections resume. It works on bytes,
- * because making strings would take a sixth of the time of a read.
+ * because making strings for each event slows a read down.
  */
 export function writeLinkMetadata(
   view: string,

@@ -14,7 +14,7 @@
  * {@link Connection.close} no socket is left open. The last known address of a name gets no call
  * before its certificate or its cluster id has shown the same store.
  */
-import { connectivityState, Metadata } from '@grpc/grpc-js';
+import { connectivityState } from '@grpc/grpc-js';
 import type { ChannelOptions, Client } from '@grpc/grpc-js';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -28,12 +28,11 @@ import { resolveHost, UNRESOLVED } from '../net/resolve-host.ts';
 import { secureChannel } from './channel-tls.ts';
 import type { ChannelTls } from './channel-tls.ts';
 import { DrainingClient } from './draining-client.ts';
-import { HealthCheckResponse_ServingStatus as Serving, HealthService } from './gen/grpc/health/v1/health.ts';
 import { CLUSTER_SERVICE } from './headers.ts';
+import { isServing } from './health-check.ts';
 import { withTunnels } from './proxy-tunnels.ts';
 import { reachedTarget } from './reached-resolver.ts';
 import { SocketSignals } from './socket-signals.ts';
-import { callOnce } from './unary-call.ts';
 
 export interface ConnectionOptions {
   /** Null: connections are not encrypted. */
@@ -229,11 +228,8 @@ export class Connection {
       this.#options.tls !== null && client.getChannel().getConnectivityState(false) === connectivityState.READY;
     const id = this.#options.clusterId?.() ?? '';
     if (id === '') return isCertified;
-    const { path, requestSerialize, responseDeserialize } = HealthService.check;
     // Servers before 0.8.0 answer with an error.
-    return callOnce(client, path, requestSerialize({ service: CLUSTER_SERVICE + id }), new Metadata(), Infinity, signal)
-      .then((answer) => responseDeserialize(answer).status === Serving.SERVING)
-      .catch(() => isCertified);
+    return isServing(client, CLUSTER_SERVICE + id, Infinity, signal).catch(() => isCertified);
   }
 
   /** Repeats the lookup until it succeeds, and gives up the client if the address has changed. */

@@ -19,6 +19,7 @@ import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { AUTHORIZATION, CLIENT, FORWARDED, LIBRARY } from '../../wire/headers.ts';
 import { Connection } from '../../wire/connection.ts';
+import { isServing } from '../../wire/health-check.ts';
 import { callOnce, identity } from '../../wire/unary-call.ts';
 
 /** A bidirectional stream of undecoded messages. */
@@ -141,7 +142,7 @@ export class LeaderConnections {
 async function open(connection: Connection, signal: AbortSignal): Promise<void> {
   const client = await connection.open();
   if (connection.ready !== null || signal.aborted) return;
-  await callOnce(client, '/grpc.health.v1.Health/Check', new Uint8Array(), new Metadata(), Infinity, signal);
+  await isServing(client, '', Infinity, signal);
 }
 
 /** A forwarded call. */

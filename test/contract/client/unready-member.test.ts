@@ -12,7 +12,7 @@ import {
 import { eventually } from '../../support/eventually.ts';
 
 /** A member whose reads wait until it has caught up, as those of a real one do. */
-async function startMember(state: 'ready' | 'catching up' | 'without health checks', port = 0) {
+async function startMember(state: 'ready' | 'catching up' | 'without health checks' | 'ignoring checks', port = 0) {
   const caughtUp = Promise.withResolvers<null>();
   let isReady = false;
   const catchUp = () => {
@@ -25,6 +25,7 @@ async function startMember(state: 'ready' | 'catching up' | 'without health chec
   server.addService(HealthService, {
     check: (_: unknown, answer: sendUnaryData<unknown>) => {
       seen.checks += 1;
+      if (state === 'ignoring checks') return;
       if (state === 'without health checks') answer({ code: status.UNIMPLEMENTED });
       else answer(null, { status: isReady ? Serving.SERVING : Serving.NOT_SERVING });
     },
@@ -90,4 +91,12 @@ it('asks once for each connection, and reads through a proxy that passes no heal
   const read = readerOf(a, b);
   await eventually('five reads at each', async () => (await read()) && Math.min(a.seen.reads, b.seen.reads) >= 5);
   expect([a.seen.checks, b.seen.checks]).toEqual([1, 1]);
+});
+
+it('answers a read in time although no health check is answered', async () => {
+  const members = [await startMember('ignoring checks'), await startMember('ignoring checks')];
+  const addresses = members.map(({ address }) => address);
+  using client = new GraveyarClient(addresses, { discover: false, deadlineMillis: 1_900 });
+  expect(await client.readAll().toArray()).toEqual([]);
+  expect(members.some(({ seen }) => seen.checks > 0)).toBe(true);
 });

@@ -2,20 +2,15 @@
  * Keeps reads away from a member that is not ready, because they would wait there until it has
  * caught up. A member gets a health check on each new connection, and after each failure.
  *
- * Invariants: a read leaves its member only for one that has passed a check, so no check makes a
- * read fail. A read waits for checks only while no member is known to be ready.
+ * Invariants: a read leaves its member only for one that has passed a check. It waits for checks
+ * only while no member is known to be ready, and for at most half of its time.
  */
-import { Metadata } from '@grpc/grpc-js';
 import type { Client } from '@grpc/grpc-js';
 import type { Clock } from '../../../lib/clock.ts';
 import { unlessAborted, waitAtMost } from '../../../lib/flow/deadline.ts';
 import { deadlineForGrpc } from '../../../wire/call-deadline.ts';
 import type { Connection } from '../../../wire/connection.ts';
-import {
-  HealthCheckResponse_ServingStatus as Serving,
-  HealthService,
-} from '../../../wire/gen/grpc/health/v1/health.ts';
-import { callOnce } from '../../../wire/unary-call.ts';
+import { isServing } from '../../../wire/health-check.ts';
 import type { Endpoints } from '../endpoints.ts';
 
 /** The time limit of a check, and of a read's wait for checks. */
@@ -53,8 +48,8 @@ export class ReadyReaders {
   }
 
   /**
-   * Checks a connected member, and if necessary the others, and then works like {@link choose}. It
-   * leaves the read half of its time. Rejects with the signal's reason.
+   * Checks a connected member, and if necessary the others, and then works like {@link choose}.
+   * Rejects with the signal's reason.
    */
   async find(member: Connection, deadline: number, signal: AbortSignal | undefined): Promise<Connection> {
     const search = async (): Promise<unknown> => {
@@ -87,14 +82,10 @@ export class ReadyReaders {
     const client = await this.#open(member).catch(() => null);
     const now = this.#clock.monotonicMillis();
     if (client === null || now < (this.#refusedAt.get(client) ?? -Infinity) + RECHECK_MILLIS) return false;
-    const { path, responseDeserialize } = HealthService.check;
     const deadline = deadlineForGrpc(this.#clock, now + CHECK_MILLIS);
     // Only a clear refusal counts, because a proxy may not pass on health checks.
-    const isRefused = await callOnce(client, path, new Uint8Array(0), new Metadata(), deadline, undefined)
-      .then((answer) => responseDeserialize(answer).status === Serving.NOT_SERVING)
-      .catch(() => false);
-    if (isRefused) this.#refusedAt.set(client, this.#clock.monotonicMillis());
-    else this.#ready.add(client);
+    if (await isServing(client, '', deadline).catch(() => true)) this.#ready.add(client);
+    else this.#refusedAt.set(client, this.#clock.monotonicMillis());
     if (member.ready !== client) this.#endpoints.avoid(member);
     return this.#isReady(member);
   }

@@ -6,6 +6,7 @@ import { manifestIn } from '../../src/build/checkout.ts';
 import { OUTPUT, PAGES, SDK_FOLDER } from './folders.ts';
 import { githubMarkdown } from './github-markdown.ts';
 import { manualSidebar } from './navigation.ts';
+import { termsOfQuery, termsOfSection } from './search-terms.ts';
 
 const tree = process.env['SITE_TREE_URL'];
 if (tree === undefined) throw new Error('build the site with `npm run site`');
@@ -43,7 +44,11 @@ export default defineConfig({
       options: {
         detailedView: true,
         miniSearch: {
+          options: { tokenize: termsOfSection },
           searchOptions: {
+            tokenize: termsOfQuery,
+            // A flag or name that differs in two letters is another one.
+            fuzzy: (term: string) => (/[-_]/.test(term) ? false : 0.2),
             combineWith: 'AND',
             // The SDK's many short sections, and old changes, would push the guides out of sight.
             // VitePress sends this function as text, so it cannot use a constant of this file.

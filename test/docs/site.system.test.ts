@@ -128,18 +128,37 @@ it('shows placeholders and braces as they are written, and follows links as GitH
   expect(await attributes(page, 'main p a', 'href')).toEqual(links);
 });
 
-it.each([
-  ['quagga', 'sample.html#1---to-time--a_b'],
-  ['listStreamsPage', 'reference/sdk/graveyar-client/classes/GraveyarClient.html#liststreamspage'],
-])('finds "%s", and opens its section', async (word, path) => {
+async function search(words: string): Promise<Page> {
   const page = await visit('');
   // The button is in the HTML before its script runs. The script also gives this switch its title.
   await page.getByTitle('Switch to dark theme').first().waitFor();
   await page.getByRole('button', { name: 'Search' }).click();
-  await page.getByRole('searchbox').fill(word);
+  await page.getByRole('searchbox').fill(words);
+  return page;
+}
+
+it.each([
+  ['quagga', 'sample.html#1---to-time--a_b'],
+  ['listStreamsPage', 'reference/sdk/graveyar-client/classes/GraveyarClient.html#liststreamspage'],
+])('finds "%s", and opens its section', async (word, path) => {
+  const page = await search(word);
   await page.locator(`a.result[href="${BASE}${path}"]`).click();
   await page.waitForURL(site + path);
   await expect.poll(() => page.locator('main').innerText()).toContain(word);
+});
+
+it.each(['STORE_CHANGED', 'CQL_PASSWORD', '--to-time'])(
+  'finds only sections that have the whole of %s',
+  async (name) => {
+    const results = (await search(name)).locator('a.result');
+    await results.first().waitFor();
+    for (const text of await results.allTextContents()) expect(text.toLowerCase()).toContain(name.toLowerCase());
+  },
+);
+
+it('finds a setting by its environment variable', async () => {
+  const page = await search('GRAVEYAR_KURRENT_OMIT_CAUGHT_UP');
+  await page.locator(`a.result[href="${BASE}reference/settings.html#settings"]`).waitFor();
 });
 
 it('has a reference of the SDK with its examples, and without its internals', async () => {

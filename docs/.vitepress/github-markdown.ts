@@ -17,6 +17,7 @@ export function githubMarkdown(tree: string): MarkdownOptions {
     config(markdown) {
       allowSomeHtml(markdown);
       escapeBraces(markdown);
+      breakLongWords(markdown);
       redirectLinks(markdown, tree);
     },
   };
@@ -37,6 +38,15 @@ function escapeBraces({ renderer: { rules } }: MarkdownRenderer): void {
   for (const name of ['text', 'code_inline', 'code_block']) {
     const render = rules[name];
     if (render !== undefined) rules[name] = (...args) => render(...args).replaceAll('{{', '&#123;&#123;');
+  }
+}
+
+/** A table is as wide as its longest words, so one long path could push a column out of sight. */
+function breakLongWords({ renderer: { rules } }: MarkdownRenderer): void {
+  const addBreaks = (part: string): string => (part.startsWith('<') ? part : part.replace(/[/,.]+(?=\w)/g, '$&<wbr>'));
+  for (const name of ['text', 'code_inline']) {
+    const render = rules[name];
+    if (render !== undefined) rules[name] = (...args) => render(...args).replace(/<[^>]*>|[^\s<]{24,}/g, addBreaks);
   }
 }
 

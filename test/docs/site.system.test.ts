@@ -119,6 +119,12 @@ it('has the anchors, links and images of each page, within the width of a phone'
   }
 });
 
+it('shows all columns of the settings on a laptop', async () => {
+  const page = await visit('reference/settings.html', { viewport: { width: 1280, height: 900 } });
+  const hidden = '[...document.querySelectorAll("main table")].map((table) => table.scrollWidth - table.clientWidth)';
+  expect(await page.evaluate(hidden)).toEqual([0]);
+});
+
 it('shows placeholders and braces as they are written, and follows links as GitHub does', async () => {
   const page = await visit('sample.html');
   const text = await page.locator('main').innerText();

@@ -332,6 +332,7 @@ export class RpcCaller {
     // A client may get nothing but refusals for a long time, such as STREAM_NOT_FOUND.
     const isServed = !(failure instanceof UnavailableError || failure instanceof UnauthenticatedError);
     if (isServed) this.#discovery?.answered(connection);
+    else if (failure.code === 'NOT_SERVING') this.#discovery?.refused(connection);
     this.#endpoints.failed(connection, failure);
     if (failure instanceof GraveyarError && failure.code === 'UNIMPLEMENTED') {
       failure.message += ` (asked ${connection.address}; "graveyar cluster status" shows the version of each member)`;

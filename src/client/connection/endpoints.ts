@@ -139,10 +139,11 @@ export class Endpoints {
     return [...this.#addresses, ...this.#discovered.keys()].every((other) => other === address);
   }
 
-  /** The other members that reads do not avoid now, beginning with the configured ones. */
-  otherReaders({ address }: Connection): Connection[] {
-    const others = [...this.#addresses, ...this.#learned].filter((one) => one !== address && !this.#isAvoided(one));
-    return others.map((other) => this.#connection(other));
+  /** The other members for a read, beginning with the configured ones. */
+  otherReaders({ address }: Connection, withAvoided: boolean): Connection[] {
+    return [...this.#addresses, ...this.#learned]
+      .filter((other) => other !== address && (withAvoided || !this.#isAvoided(other)))
+      .map((other) => this.#connection(other));
   }
 
   /** Makes reads avoid the member for a while. */

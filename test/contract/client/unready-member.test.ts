@@ -1,14 +1,18 @@
 // Reads go around a member that is catching up, and wait for it if no other member could answer.
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-import type { sendUnaryData } from '@grpc/grpc-js';
+import type { sendUnaryData, ServerWritableStream } from '@grpc/grpc-js';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
+import { notServing } from '../../../src/domain/errors.ts';
+import type { StoreError } from '../../../src/domain/errors.ts';
+import { ClusterMember, ClusterService } from '../../../src/wire/gen/graveyar/v1/cluster.ts';
 import { EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import {
   HealthCheckResponse_ServingStatus as Serving,
   HealthService,
 } from '../../../src/wire/gen/grpc/health/v1/health.ts';
+import { callStatus, failureOf } from '../../../src/wire/status.ts';
 import { eventually } from '../../support/eventually.ts';
 
 /** A member whose reads wait until it has caught up, as those of a real one do. */
@@ -21,7 +25,14 @@ async function startMember(state: 'ready' | 'catching up' | 'without health chec
   };
   if (state !== 'catching up') catchUp();
   const seen = { reads: 0, checks: 0 };
+  const script = { refusal: null as StoreError | null, members: [] as string[] };
   const server = new Server();
+  server.addService(ClusterService, {
+    listMembers: (_: unknown, answer: sendUnaryData<unknown>) => {
+      const members = script.members.map((clientAddress) => ({ ...ClusterMember.decode(Buffer.of()), clientAddress }));
+      answer(null, { members, clusterId: '' });
+    },
+  });
   server.addService(HealthService, {
     check: (_: unknown, answer: sendUnaryData<unknown>) => {
       seen.checks += 1;
@@ -31,15 +42,16 @@ async function startMember(state: 'ready' | 'catching up' | 'without health chec
     },
   });
   server.addService(EventStoreService, {
-    readAll: (call: { end(): void }) => {
+    readAll: (call: ServerWritableStream<unknown, unknown>) => {
       seen.reads += 1;
-      void caughtUp.promise.then(() => call.end());
+      if (script.refusal === null) void caughtUp.promise.then(() => call.end());
+      else call.emit('error', callStatus(failureOf(script.refusal)));
     },
   });
   const bound = await promisify(server.bindAsync.bind(server))(`127.0.0.1:${port}`, ServerCredentials.createInsecure());
   const stop = () => server.forceShutdown();
   onTestFinished(stop);
-  return { address: `127.0.0.1:${bound}`, port: bound, seen, catchUp, stop };
+  return { address: `127.0.0.1:${bound}`, port: bound, seen, script, catchUp, stop };
 }
 
 function readerOf(...members: { address: string }[]) {
@@ -84,6 +96,25 @@ it('leaves a read with a member that is not ready, if the other is down', async 
   await eventually('the read', () => unready.seen.reads > 0);
   unready.catchUp();
   expect(await reading).toBe(true);
+});
+
+it('prefers a member that has just failed to one that is catching up', async () => {
+  const [failed, unready] = [await startMember('ready'), await startMember('catching up')];
+  failed.script.refusal = notServing('no leader is known');
+  const reading = readerOf(failed, unready)();
+  await eventually('the refusal', () => failed.seen.reads > 0);
+  failed.script.refusal = null;
+  expect(await reading).toBe(true);
+  expect(unready.seen.reads).toBe(0);
+});
+
+it('discovers the other members from one that refuses every read', async () => {
+  const [stuck, other] = [await startMember('catching up'), await startMember('ready')];
+  stuck.script.refusal = notServing('this member is stuck');
+  stuck.script.members = [stuck.address, other.address];
+  using client = new GraveyarClient(stuck.address, { deadlineMillis: 5_000 });
+  expect(await client.readAll().toArray()).toEqual([]);
+  expect(other.seen.reads).toBe(1);
 });
 
 it('asks once for each connection, and reads through a proxy that passes no health checks', async () => {

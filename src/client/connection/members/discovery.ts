@@ -43,6 +43,11 @@ export class MemberDiscovery {
     this.#member = member;
   }
 
+  /** Records that a member is not ready. Its list may be old, so it replaces no other member. */
+  refused(member: Connection): void {
+    if (this.#member === null) this.answered(member);
+  }
+
   #schedule(millis: number): void {
     // The timer must not keep a client in memory that the application has dropped.
     const weak = new WeakRef(this);

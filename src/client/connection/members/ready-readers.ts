@@ -37,14 +37,16 @@ export class ReadyReaders {
   /** Returns the member in turn, unless only another member is known to be ready. */
   choose(inTurn: Connection): Connection {
     if (this.#isReady(inTurn)) return inTurn;
-    const ready = this.#endpoints.otherReaders(inTurn).find((other) => this.#isReady(other));
+    // A member that has failed lately is a better choice only than one that has refused a check.
+    const hasRefused = inTurn.ready !== null && this.#refusedAt.has(inTurn.ready);
+    const ready = this.#endpoints.otherReaders(inTurn, hasRefused).find((other) => this.#isReady(other));
     if (ready !== undefined) void this.#check(inTurn);
     return ready ?? inTurn;
   }
 
   /** Whether the member may not be ready, and a read has a choice. */
   isDoubtful(member: Connection): boolean {
-    return !this.#isReady(member) && this.#endpoints.otherReaders(member).length > 0;
+    return !this.#isReady(member) && this.#endpoints.otherReaders(member, true).length > 0;
   }
 
   /**
@@ -54,7 +56,7 @@ export class ReadyReaders {
   async find(member: Connection, deadline: number, signal: AbortSignal | undefined): Promise<Connection> {
     const search = async (): Promise<unknown> => {
       if (await this.#check(member)) return null;
-      const checks = this.#endpoints.otherReaders(member).map((other) => this.#check(other));
+      const checks = this.#endpoints.otherReaders(member, true).map((other) => this.#check(other));
       const all = Promise.all(checks);
       return Promise.race([all, ...checks.map(async (check) => (await check) || all)]);
     };

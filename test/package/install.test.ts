@@ -1,5 +1,5 @@
 // The package as users install it into empty folders, on each Node that it supports.
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
@@ -117,6 +117,24 @@ describe('installed from the tarball', () => {
   it.each(Object.values(BUNDLES).flat())('runs the command %s from its bundle', async (name) => {
     expect(await run(application, shellWith(NEWEST), command, name, '--help')).toContain(`Usage: graveyar ${name}`);
   });
+
+  it.runIf(process.getuid?.() === 0)(
+    "keeps compiled code only for the package's owner, whatever the umask",
+    async () => {
+      const bundle = join(application, 'node_modules/graveyar_db/dist/bundles/client');
+      const cache = join(bundle, 'compiled');
+      const read = () =>
+        run(application, shellWith(NEWEST), 'sh', '-c', 'umask 0; unset NODE_COMPILE_CACHE; "$0" read --help', command);
+      rmSync(cache, { recursive: true, force: true });
+      chownSync(bundle, 65532, 65532);
+      await read();
+      expect(existsSync(cache)).toBe(false);
+      chownSync(bundle, 0, 0);
+      await read();
+      expect(readdirSync(cache)).not.toEqual([]);
+      expect(statSync(cache).mode & 0o777).toBe(0o700);
+    },
+  );
 
   it("finds the threads, the process and the files beside the server's bundle", async () => {
     const archive = join(scratch.path, 'archive');

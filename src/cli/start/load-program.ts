@@ -20,8 +20,22 @@ export function loadProgram(command = ''): Promise<typeof Program> {
   const bundle = Object.keys(BUNDLES).find((name) => BUNDLES[name]?.includes(command));
   if (import.meta.filename.endsWith('.ts') || bundle === undefined) return import('../program.ts');
   const folder = `../../../${bundle}`;
-  // Compiled code is kept beside its source, so nobody can change the one without the right to
-  // change the other. Where the package is read-only, Node goes on without a cache.
-  process.getBuiltinModule('node:module').enableCompileCache(`${import.meta.dirname}/${folder}/compiled`);
+  keepCompiledCode(`${import.meta.dirname}/${folder}`);
   return import(`${folder}/program.js`) as Promise<typeof Program>;
+}
+
+/**
+ * Compiled code is kept beside its source, and only for the package's owner. So nobody else can
+ * change it, and a run as root leaves nothing that the owner's npm could not remove.
+ */
+function keepCompiledCode(bundle: string): void {
+  const { mkdirSync, statSync } = process.getBuiltinModule('node:fs');
+  if (statSync(bundle).uid !== (process.getuid?.() ?? 0)) return;
+  try {
+    mkdirSync(`${bundle}/compiled`, { recursive: true, mode: 0o700 });
+  } catch {
+    // A read-only package works without a cache.
+    return;
+  }
+  process.getBuiltinModule('node:module').enableCompileCache(`${bundle}/compiled`);
 }

@@ -37,10 +37,14 @@ const bars = BARS.map(([system, what, label], index) => {
 });
 const height = (BARS.length + 2) * ROW_HEIGHT;
 console.log(`<svg xmlns="http://www.w3.org/2000/svg" width="660" height="${height}" font-family="sans-serif" font-size="13">
-<rect width="100%" height="100%" fill="white"/>
+<style>
+svg { --paper: #fff; color: #1f2328; fill: currentColor; }
+@media (prefers-color-scheme: dark) { svg { --paper: #161b22; color: #e6edf3; } }
+</style>
+<rect width="100%" height="100%" style="fill: var(--paper)"/>
 <text x="10" y="20" font-weight="bold">graveyar_db's rate, divided by that of</text>
 <text x="${EQUAL_X - 6}" y="20" text-anchor="end">slower</text>
 <text x="${EQUAL_X + 6}" y="20">faster</text>
 ${bars.join('\n')}
-<path d="M${EQUAL_X} 8V${height - 12}" stroke="black"/>
+<path d="M${EQUAL_X} 8V${height - 12}" stroke="currentColor"/>
 </svg>`);

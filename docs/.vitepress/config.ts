@@ -50,9 +50,9 @@ export default defineConfig({
             // A flag or name that differs in two letters is another one.
             fuzzy: (term: string) => (/[-_]/.test(term) ? false : 0.2),
             combineWith: 'AND',
-            // The SDK's many short sections, and old changes, would push the guides out of sight.
+            // The SDK's many short sections, the long list of metrics and old changes would push the guides out of sight.
             // VitePress sends this function as text, so it cannot use a constant of this file.
-            boostDocument: (id: string) => (/\/(reference\/sdk\/|changes\.html)/.test(id) ? 0.3 : 1),
+            boostDocument: (id: string) => (/\/(reference\/(sdk\/|metrics)|changes\.html)/.test(id) ? 0.3 : 1),
           },
         },
       },

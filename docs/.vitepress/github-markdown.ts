@@ -7,6 +7,8 @@ import type { MarkdownEnv, MarkdownOptions, MarkdownRenderer } from 'vitepress';
 
 /** Comments, and the tags that pages may use. Other text in angle brackets is a placeholder. */
 const HTML = /^(<!--[^]*?-->|<br ?\/?>|<a id="[^"]*"><\/a>|<\/?(kbd|sub|sup)>)/;
+/** Another name of the language `console`, under which the copy button removes prompts. */
+const SESSION = 'shellsession';
 
 /** `tree` is the URL of the repository's root folder, with a slash at its end. */
 export function githubMarkdown(tree: string): MarkdownOptions {
@@ -19,7 +21,19 @@ export function githubMarkdown(tree: string): MarkdownOptions {
       escapeBraces(markdown);
       breakLongWords(markdown);
       redirectLinks(markdown, tree);
+      renameConsoleBlocks(markdown);
     },
+    codeTransformers: [
+      {
+        // The copy button leaves out what a command prints.
+        line(node, number) {
+          if (this.options.lang !== SESSION) return;
+          const lines = this.source.split('\n');
+          const typed = lines[number - 1]?.startsWith('$ ') === true || lines[number - 2]?.endsWith('\\') === true;
+          if (!typed) this.addClassToHast(node, 'vp-copy-ignore');
+        },
+      },
+    ],
   };
 }
 
@@ -48,6 +62,12 @@ function breakLongWords({ renderer: { rules } }: MarkdownRenderer): void {
     const render = rules[name];
     if (render !== undefined) rules[name] = (...args) => render(...args).replace(/<[^>]*>|[^\s<]{24,}/g, addBreaks);
   }
+}
+
+function renameConsoleBlocks(markdown: MarkdownRenderer): void {
+  markdown.core.ruler.push('rename_console_blocks', ({ tokens }) => {
+    for (const token of tokens) if (token.type === 'fence' && token.info === 'console') token.info = SESSION;
+  });
 }
 
 /** Links to pages of the manual stay in the site. Links to all other files go to the repository. */

@@ -31,6 +31,14 @@ const SAMPLE = `<!-- A comment. -->
 ## 1. \`--to-time\` & a_b
 
 A quagga links to [the index](README.md), [this page](../docs/sample.md#1---to-time--a_b) and [a folder](../proto).
+
+\`\`\`console
+$ echo one \\
+  two
+one two
+$ echo $USER
+ann
+\`\`\`
 `;
 
 const scratch = await temporaryDirectory();
@@ -132,6 +140,16 @@ it('shows placeholders and braces as they are written, and follows links as GitH
   expect(text).not.toContain('comment');
   const links = [BASE, `${BASE}sample.html#1---to-time--a_b`, `${TREE}proto`];
   expect(await attributes(page, 'main p a', 'href')).toEqual(links);
+});
+
+it('copies the commands of a console block, without prompts and output', async () => {
+  const page = await visit('sample.html', { permissions: ['clipboard-read', 'clipboard-write'] });
+  await page.getByTitle('Switch to dark theme').first().waitFor();
+  expect(await page.locator('main pre').innerText()).toContain('one two\n$ echo $USER');
+  await page.getByTitle('Copy Code').click();
+  await page.locator('button.copied').waitFor();
+  const copied = await page.evaluate<string>('navigator.clipboard.readText()');
+  expect(copied.split(/\n+/)).toEqual(['echo one \\', '  two', 'echo $USER']);
 });
 
 async function search(words: string): Promise<Page> {

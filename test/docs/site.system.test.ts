@@ -152,6 +152,13 @@ it('copies the commands of a console block, without prompts and output', async (
   expect(copied.split(/\n+/)).toEqual(['echo one \\', '  two', 'echo $USER']);
 });
 
+it('prints the whole of long lines of code', async () => {
+  const page = await visit('applications/http.html');
+  await page.emulateMedia({ media: 'print' });
+  const hidden = '[...document.querySelectorAll("main pre")].map((block) => block.scrollWidth - block.clientWidth)';
+  expect(new Set(await page.evaluate<number[]>(hidden))).toEqual(new Set([0]));
+});
+
 async function search(words: string): Promise<Page> {
   const page = await visit('');
   // The button is in the HTML before its script runs. The script also gives this switch its title.

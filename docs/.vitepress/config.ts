@@ -29,6 +29,10 @@ export default defineConfig({
   // `dead-links.ts` checks them.
   ignoreDeadLinks: true,
   markdown: githubMarkdown(tree),
+  // After a page that is not in the sidebar, VitePress would offer the first page of the manual.
+  transformPageData({ relativePath, frontmatter }) {
+    if (relativePath.startsWith(`${SDK_FOLDER}/`)) Object.assign(frontmatter, { prev: false, next: false });
+  },
   // The search index is one large file, which loads only when the search opens.
   vite: { build: { chunkSizeWarningLimit: 2000 } },
   themeConfig: {

@@ -159,6 +159,13 @@ it('prints the whole of long lines of code', async () => {
   expect(new Set(await page.evaluate<number[]>(hidden))).toEqual(new Set([0]));
 });
 
+it('offers a next page in the manual, and none in the reference of the SDK', async () => {
+  const page = await visit('start.html');
+  expect(await attributes(page, '.pager-link', 'href')).toEqual([`${BASE}concepts.html`]);
+  await page.goto(`${site}reference/sdk/graveyar-client/classes/BeyondEndError.html`);
+  expect(await attributes(page, '.pager-link', 'href')).toEqual([]);
+});
+
 async function search(words: string): Promise<Page> {
   const page = await visit('');
   // The button is in the HTML before its script runs. The script also gives this switch its title.

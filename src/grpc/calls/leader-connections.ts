@@ -54,6 +54,7 @@ export class LeaderConnections {
   readonly #connections = new Map<string, Connection>();
   #clusterId = (): string => '';
   #stopPreparing = (): void => undefined;
+  #isClosed = false;
 
   /**
    * `tls`: the certificate of this member, and the authorities for the certificates of the others.
@@ -83,7 +84,7 @@ export class LeaderConnections {
   /** A client for the member at `address`. If none connects in time, logs why and returns null. */
   async reach(address: string, millis: number, whom = 'the leader'): Promise<Client | null> {
     const place = parseHostPort(address);
-    if (place === null) return null;
+    if (place === null || this.#isClosed) return null;
     const connections = this.#ways.map((tls) => this.#connection(place, tls));
     const until = this.#clock.monotonicMillis() + millis;
     const late = (): Error => new Error('no connection in time');
@@ -103,8 +104,9 @@ export class LeaderConnections {
     return client;
   }
 
-  /** Closes all connections. */
+  /** Closes all connections for good, because a late one would keep the process alive. */
   close(): void {
+    this.#isClosed = true;
     this.#stopFollowing?.();
     this.#stopPreparing();
     for (const connection of this.#connections.values()) connection.close();

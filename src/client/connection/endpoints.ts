@@ -238,7 +238,10 @@ export class Endpoints {
     const { address } = connection;
     const now = this.#clock.monotonicMillis();
     if (isNoReader(error)) this.avoid(connection);
-    if (error instanceof UnavailableError && error.code === 'NOT_SERVING') this.#rebalance(connection, now);
+    // A follower cannot forward the calls of a user whom only a certificate identifies.
+    const cannotForward = error instanceof NotLeaderError && !this.requiresLeader;
+    if (cannotForward || (error instanceof UnavailableError && error.code === 'NOT_SERVING'))
+      this.#rebalance(connection, now);
     if (!(error instanceof UnavailableError) || address !== this.#current) return;
     const named = error instanceof NotLeaderError ? error.endpoint : null;
     // A local address of another machine would lead to another store.

@@ -1,5 +1,9 @@
 // The SDK with several members that are gone, refuse or redirect: which calls it repeats, and with
 // what.
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { pipeline as pipe } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
 import { GraveyarClient, OverloadedError } from '../../../src/client/index.ts';
 import type { GraveyarError } from '../../../src/client/index.ts';
@@ -63,6 +67,26 @@ describe('a client with several members', () => {
     const session = client.session();
     expect(await session.append('s', [{ type: 't' }])).toMatchObject({ firstPosition: 7 });
     await session.close();
+    expect(await client.append('s', [{ type: 't' }])).toMatchObject({ firstPosition: 7 });
+  });
+
+  it('connects to a balancer again if its member cannot forward, and the leader is out of reach', async () => {
+    const [leader, gone] = [await member(answering(7)), await member({})];
+    await gone.stop();
+    const notLeader = new StoreError('NOT_LEADER', 'not here', { leaderId: 'b', endpoint: gone.address });
+    let target = await member({
+      append: () => {
+        target = leader;
+        return Promise.reject(notLeader);
+      },
+    });
+    const balancer = createServer((socket) => {
+      pipe(socket, connect(target.port, '127.0.0.1'), socket, () => undefined);
+    });
+    await once(balancer.listen(0, '127.0.0.1'), 'listening');
+    stop.push(() => balancer.close());
+    const address = `127.0.0.1:${(balancer.address() as AddressInfo).port}`;
+    using client = new GraveyarClient(address, { ...quick, discover: false, deadlineMillis: 5_000 });
     expect(await client.append('s', [{ type: 't' }])).toMatchObject({ firstPosition: 7 });
   });
 

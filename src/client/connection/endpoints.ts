@@ -141,7 +141,9 @@ export class Endpoints {
 
   /** The other members for a read, beginning with the configured ones. */
   otherReaders({ address }: Connection, withAvoided: boolean): Connection[] {
-    return [...this.#addresses, ...this.#learned]
+    if (this.closed.aborted) return [];
+    // A redirect can name the leader before the members are listed.
+    return [...new Set([...this.#addresses, ...this.#learned, ...(this.discovers ? [this.#current] : [])])]
       .filter((other) => other !== address && (withAvoided || !this.#isAvoided(other)))
       .map((other) => this.#connection(other));
   }

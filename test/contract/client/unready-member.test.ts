@@ -4,8 +4,7 @@ import type { sendUnaryData, ServerWritableStream } from '@grpc/grpc-js';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
-import { notServing } from '../../../src/domain/errors.ts';
-import type { StoreError } from '../../../src/domain/errors.ts';
+import { notServing, StoreError } from '../../../src/domain/errors.ts';
 import { ClusterMember, ClusterService } from '../../../src/wire/gen/graveyar/v1/cluster.ts';
 import { EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import {
@@ -115,6 +114,24 @@ it('discovers the other members from one that refuses every read', async () => {
   using client = new GraveyarClient(stuck.address, { deadlineMillis: 5_000 });
   expect(await client.readAll().toArray()).toEqual([]);
   expect(other.seen.reads).toBe(1);
+});
+
+it('reads at the leader that a redirect has named, before it has listed the members', async () => {
+  const [unready, leader] = [await startMember('catching up'), await startMember('ready')];
+  unready.script.refusal = new StoreError('NOT_LEADER', 'not here', { leaderId: 'b', endpoint: leader.address });
+  using client = new GraveyarClient(unready.address, { deadlineMillis: 5_000 });
+  expect(await client.readAll().toArray()).toEqual([]);
+  expect([unready.seen.reads, leader.seen.reads]).toEqual([1, 1]);
+});
+
+it('turns to no other member if the client is closed during a health check', async () => {
+  const [silent, other] = [await startMember('ignoring checks'), await startMember('ready')];
+  const client = new GraveyarClient([silent.address, other.address], { discover: false });
+  const reading = client.readAll().toArray();
+  await eventually('the check', () => silent.seen.checks > 0);
+  client.close();
+  await expect(reading).rejects.toMatchObject({ code: 'CLOSED' });
+  expect(other.seen).toEqual({ reads: 0, checks: 0 });
 });
 
 it('asks once for each connection, and reads through a proxy that passes no health checks', async () => {

@@ -37,9 +37,7 @@ export class ReadyReaders {
   /** Returns the member in turn, unless only another member is known to be ready. */
   choose(inTurn: Connection): Connection {
     if (this.#isReady(inTurn)) return inTurn;
-    // A member that has failed lately is a better choice only than one that has refused a check.
-    const hasRefused = inTurn.ready !== null && this.#refusedAt.has(inTurn.ready);
-    const ready = this.#endpoints.otherReaders(inTurn, hasRefused).find((other) => this.#isReady(other));
+    const ready = this.#others(inTurn).find((other) => this.#isReady(other));
     if (ready !== undefined) void this.#check(inTurn);
     return ready ?? inTurn;
   }
@@ -56,7 +54,7 @@ export class ReadyReaders {
   async find(member: Connection, deadline: number, signal: AbortSignal | undefined): Promise<Connection> {
     const search = async (): Promise<unknown> => {
       if (await this.#check(member)) return null;
-      const checks = this.#endpoints.otherReaders(member, true).map((other) => this.#check(other));
+      const checks = this.#others(member).map((other) => this.#check(other));
       const all = Promise.all(checks);
       return Promise.race([all, ...checks.map(async (check) => (await check) || all)]);
     };
@@ -68,6 +66,11 @@ export class ReadyReaders {
   /** The member has failed a call, so it needs a new check. */
   doubt({ ready }: Connection): void {
     if (ready !== null) this.#ready.delete(ready);
+  }
+
+  /** A member that has failed lately is a better choice only than one that has refused a check. */
+  #others(member: Connection): Connection[] {
+    return this.#endpoints.otherReaders(member, member.ready !== null && this.#refusedAt.has(member.ready));
   }
 
   #isReady({ ready }: Connection): boolean {

@@ -139,7 +139,10 @@ export class Endpoints {
     return [...this.#addresses, ...this.#discovered.keys()].every((other) => other === address);
   }
 
-  /** The other members for a read, beginning with the configured ones. */
+  /**
+   * The other members for a read, beginning with the configured ones. `withAvoided` includes those
+   * that have failed lately. A closed client has none, so that it opens no further connection.
+   */
   otherReaders({ address }: Connection, withAvoided: boolean): Connection[] {
     if (this.closed.aborted) return [];
     // A redirect can name the leader before the members are listed.

@@ -2,8 +2,11 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { OperatorMetrics } from '../../operator/operator-metrics.ts';
+import { GraveyarClient } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';
+import { eventually } from '../support/eventually.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
+import type { ServerProcess } from '../support/processes/server-process.ts';
 import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
 import { runCli } from '../support/run-cli.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -46,6 +49,37 @@ const JSON_COMMANDS = [
   ['cluster', 'members', '--json'],
 ];
 
+/** Timing decides whether a server has these series after the commands. */
+const OCCASIONAL_SERIES = [
+  'graveyar_calls_total{code="CANCELLED"}',
+  'graveyar_calls_total{method="shared load"}',
+  'graveyar_calls_total{method="graveyar.v1.EventStore/LoadUnordered"}',
+  'graveyar_index_bytes{index="category"}',
+];
+
+async function scrapedNames(server: ServerProcess): Promise<string[]> {
+  return metricNames(await (await fetch(`${server.metricsUrl}/metrics`)).text());
+}
+
+/** Makes calls until the server has every series that a release may have shown by chance. */
+async function occasionalNames(server: ServerProcess): Promise<string[]> {
+  const client = new GraveyarClient(server.address);
+  try {
+    const subscription = client.subscribe({ stream: 'order-1' })[Symbol.asyncIterator]();
+    await subscription.next();
+    await subscription.return();
+    let names: string[] = [];
+    await eventually('the occasional series', async () => {
+      await Promise.all([1, 2, 3].map(() => Array.fromAsync(client.readStream('order-1'))));
+      names = await scrapedNames(server);
+      return OCCASIONAL_SERIES.every((name) => names.includes(name));
+    });
+    return names;
+  } finally {
+    client.close();
+  }
+}
+
 /** The keys in the JSON of commands against a server of `root`, and its metrics afterwards. */
 async function servedNames(root: string): Promise<string[]> {
   const directory = await temporaryDirectory();
@@ -61,7 +95,7 @@ async function servedNames(root: string): Promise<string[]> {
   try {
     const names: string[] = [];
     for (const args of JSON_COMMANDS) names.push(...(await keysOf(args, '--address', server.address)));
-    names.push(...metricNames(await (await fetch(`${server.metricsUrl}/metrics`)).text()));
+    names.push(...(await (root === ROOT ? occasionalNames : scrapedNames)(server)));
     await server.stop();
     return [...names, ...(await keysOf(['check', '--json'], directory.path))];
   } finally {

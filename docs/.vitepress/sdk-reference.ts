@@ -3,7 +3,7 @@
  * It has the exports of the client package, and the types that their declarations name.
  */
 import { join } from 'node:path';
-import { Application, Converter, normalizePath, ReflectionKind } from 'typedoc';
+import { Application, Converter, DeclarationReflection, normalizePath, ReflectionKind } from 'typedoc';
 import type { JSONOutput, ProjectReflection, TypeDocOptions } from 'typedoc';
 import type { PluginOptions } from 'typedoc-plugin-markdown';
 import { ROOT } from '../../src/build/checkout.ts';
@@ -54,6 +54,11 @@ function tidy(application: Application, project: ProjectReflection): void {
   // The package does not export the symbols that name these methods.
   for (const method of project.getReflectionsByKind(ReflectionKind.Method)) {
     if (/^\[[A-Z_]+\]$/.test(method.name)) project.removeReflection(method);
+  }
+  // The first value of a field would be shown as its default, and the lack of one as `undefined`.
+  for (const field of project.getReflectionsByKind(ReflectionKind.Property)) {
+    const isField = field.parent?.kindOf([ReflectionKind.Class, ReflectionKind.Interface]) === true;
+    if (isField && field instanceof DeclarationReflection) delete field.defaultValue;
   }
   for (const id of unreachable(application.serializer.projectToObject(project, normalizePath(ROOT)))) {
     const declaration = project.getReflectionById(id);

@@ -203,6 +203,8 @@ it('has a reference of the SDK with its examples, and without its internals', as
   const page = await visit('reference/sdk/graveyar-client/classes/GraveyarClient.html');
   expect(await page.locator('main pre').allInnerTexts()).toContainEqual(expect.stringContaining('client.append('));
   expect(await page.locator('main').innerText()).not.toContain('BACKDATES');
+  await page.goto(`${site}reference/sdk/graveyar-client/classes/WrongExpectedVersionError.html`);
+  expect(await page.locator('main').innerText()).not.toContain('Default value');
   await page.goto(`${site}reference/sdk/graveyar-client/unexported/`);
   const names = await page.locator('main li').allInnerTexts();
   expect(names).toContain('RunOptions');

@@ -26,6 +26,10 @@ export class SimulatedConsumer {
   readonly #record: DeliveryRecord;
   /** It makes no more mistakes. */
   isHealthy = false;
+  /** It never forgets so many events that it has no credit left. */
+  keepsCredit = false;
+  /** The events that it has forgotten since it joined. Each has cost a credit. */
+  #forgotten = 0;
 
   constructor(name: string, world: WholeWorld, profile: GroupProfile, random: SeededRandom, record: DeliveryRecord) {
     this.#name = name;
@@ -77,6 +81,7 @@ export class SimulatedConsumer {
         .join(GROUP, this.#name)
         .then(async (joined) => {
           consumer = joined;
+          this.#forgotten = 0;
           machine.note('consumer joins', this.#name);
           joined.request(CREDITS);
           for (;;) {
@@ -115,8 +120,12 @@ export class SimulatedConsumer {
     trace.note('consume', event.position, delivery, attempt);
     if (trace.verbose) machine.note('delivers', `${event.position} to ${this.#name}, attempt ${attempt}`);
     const chosen = this.#random.weighted({ handle: 88, refuse: 8, forget: 2, leave: 1, die: 1 });
-    const action = this.isHealthy ? 'handle' : chosen;
-    if (action === 'forget') return;
+    const savesCredit = chosen === 'forget' && this.keepsCredit && this.#forgotten === CREDITS - 1;
+    const action = this.isHealthy || savesCredit ? 'handle' : chosen;
+    if (action === 'forget') {
+      this.#forgotten += 1;
+      return;
+    }
     process.later(this.#random.between(100, this.#profile.handleMicros), () => {
       if (!all.delete(held)) return;
       if (action === 'leave' || action === 'die') {

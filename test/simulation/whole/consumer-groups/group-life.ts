@@ -33,7 +33,10 @@ export class GroupLife {
     this.#record = new DeliveryRecord(profile.settings);
     this.#consumers = Array.from({ length: profile.consumers }, (_, n) => {
       const name = `consumer-${n}`;
-      return new SimulatedConsumer(name, world, profile, random.fork(name), this.#record);
+      const consumer = new SimulatedConsumer(name, world, profile, random.fork(name), this.#record);
+      // If no consumer had credits, a correct server would deliver nothing to the end of the run.
+      consumer.keepsCredit = n === 0;
+      return consumer;
     });
   }
 

@@ -204,7 +204,9 @@ it('has a reference of the SDK with its examples, and without its internals', as
   expect(await page.locator('main pre').allInnerTexts()).toContainEqual(expect.stringContaining('client.append('));
   expect(await page.locator('main').innerText()).not.toContain('BACKDATES');
   await page.goto(`${site}reference/sdk/graveyar-client/classes/WrongExpectedVersionError.html`);
-  expect(await page.locator('main').innerText()).not.toContain('Default value');
+  const fields = await page.locator('main').innerText();
+  expect(fields).toContain('actualRevision');
+  expect(fields).not.toContain('Default value');
   await page.goto(`${site}reference/sdk/graveyar-client/unexported/`);
   const names = await page.locator('main li').allInnerTexts();
   expect(names).toContain('RunOptions');

@@ -89,6 +89,9 @@ do {
   for (const until of kinds) {
     const deadline = shrunk.has(until) ? 0 : performance.now() + shrinkMillis;
     shrunk.add(until);
+    // A replay that cannot start its servers ends the run, so what failed is printed first.
+    const first = outcome.violations.find((violation) => kindOf(violation) === until);
+    console.log(`step ${first?.step}, ${until}: ${first?.detail}`);
     const replay = (steps: readonly number[]) => playStory({ ...common, seed, steps, until });
     const shortest = await shrink(outcome, until, replay, () => performance.now() < deadline);
     console.log(describeFailure(`--seed ${seed} ${flags}`, shortest));

@@ -168,6 +168,12 @@ it.each([1, 2, 16])(
   },
 );
 
+it('finds a named row behind a page that has only deleted rows', async () => {
+  // Each statement meets new replicas, so no repair helps.
+  Object.assign(scylla, { majority: () => missedInTurn(10), pageItems: 2 });
+  expect((await log.rowsAt(0, upTo(11))).map(({ position }) => position)).toEqual([10]);
+});
+
 describe.each(['forwards', 'backwards'])('a scan %s', (direction) => {
   it.each([
     [300, 'stale'],

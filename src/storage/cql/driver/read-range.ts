@@ -46,6 +46,8 @@ export interface RangeQuery {
 const SPARE_ROWS = 100;
 /** More rows than a partition has. ScyllaDB still ends each page after 1 MiB. */
 const ALL_ROWS = 1_000_000;
+/** The lowest limit that a static row cannot use up. */
+const ROWS_WITH_STATIC = 2;
 
 /** The first rows of a range, or the last ones in descending order if it is reversed. */
 export async function readRange(session: CqlConnection, range: RangeQuery): Promise<readonly Row[]> {
@@ -112,7 +114,7 @@ async function suggestKey(session: CqlConnection, range: RangeQuery): Promise<un
 
 /** The query with which a majority of ScyllaDB's replicas is asked for a range. */
 function ascending(range: RangeQuery): OrderedQuery {
-  return { ...queryOf({ ...range, reverse: false }), rowsMin: range.canStall === true ? ALL_ROWS : 2 };
+  return { ...queryOf({ ...range, reverse: false }), rowsMin: range.canStall === true ? ALL_ROWS : ROWS_WITH_STATIC };
 }
 
 async function* pagesOf(
@@ -125,7 +127,8 @@ async function* pagesOf(
     const page = await session.readPage(limited(next, asked), Math.max(asked, PAGE_ROWS_MAX), asksOneReplica);
     // Tombstones can fill a whole page. But an answer without paging is never cut.
     const isStuck = page.isCut && page.rows.length === 0;
-    const { rows } = isStuck ? await session.readPage(limited(next, rowsMin), 0, asksOneReplica) : page;
+    const fewest = Math.max(rowsMin, ROWS_WITH_STATIC);
+    const { rows } = isStuck ? await session.readPage(limited(next, fewest), 0, asksOneReplica) : page;
     yield rows.slice(0, left);
     const last = rows.at(-1);
     if (last === undefined || (rows.length < asked && !page.isCut)) return;

@@ -48,7 +48,10 @@ function live(seed: number): void {
       ? (random.pick(['delete-claim-by-hand', 'evict', 'scale'] as const) ?? 'nothing')
       : 'nothing';
     const mishap = random.chance(0.2) ? (random.pick(MISHAPS) ?? 'none') : 'none';
-    const stale = [random.below(2), 0, 0, random.below(3)] as const;
+    // The operator adds a learner only after a plan from live lists, which show the size of its
+    // new volume. `plan-properties` checks that the step is safe without them.
+    const isJoining = [...api.claims.values()].some(({ volume }) => volume.clusterId === null);
+    const stale = [random.below(2), 0, 0, random.below(isJoining ? 1 : 3)] as const;
     life.round({ what, pick: random.below(60), mishap, deaf: random.chance(0.2) ? random.below(32) : 0, stale });
     // An empty volume may still have the size of an old template.
     const full = [...api.claims.values()].find(

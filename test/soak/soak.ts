@@ -34,9 +34,9 @@ export async function soak(directory: string, options: SoakOptions): Promise<str
   const cluster = cleanUp.adopt(await startSoakCluster(directory), ({ members }) => members.stop());
   const first = cluster.members.nodes.map(processOf);
   const logged = (): LogLine[] =>
-    [...new Set([...first, ...cluster.members.nodes.map((node) => node.process)])]
-      .flatMap((member) => member?.log ?? [])
-      .filter(({ level }) => level !== 'info');
+    [...new Set([...first, ...cluster.members.nodes.map((node) => node.process)])].flatMap(
+      (member) => member?.log ?? [],
+    );
   cleanUp.defer(() => printLines(logged()));
   const random = new SeededRandom(options.seed);
   const workload = cleanUp.adopt(new Workload(cluster, random.fork('load')), (load) => load.stop());
@@ -82,8 +82,13 @@ async function takeSamples(cluster: SoakCluster, workload: Workload, options: So
   return samples;
 }
 
-/** Warnings fail no run, because a busy machine causes some. */
-function printLines(lines: readonly LogLine[]): void {
+/**
+ * Warnings fail no run, because a busy machine causes some. A new leader can fail a run, because
+ * KurrentDB's client does not repeat a call, so the lines about leadership are printed too.
+ */
+function printLines(all: readonly LogLine[]): void {
+  for (const line of all) if (/\blead/.test(line.message)) console.log(`soak: ${JSON.stringify(line)}`);
+  const lines = all.filter(({ level }) => level !== 'info');
   console.log(`soak: the members logged ${lines.length} warnings and errors`);
   for (const same of Map.groupBy(lines, ({ message, reason }) => `${message} ${String(reason)}`).values())
     console.log(`  ${same.length} like ${JSON.stringify(same[0])}`);

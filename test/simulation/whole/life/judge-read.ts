@@ -27,12 +27,13 @@ export function judgeDelivery(
   [begin, end]: readonly [Moment, Moment],
 ): string | null {
   const last = events.at(-1)?.position ?? from;
+  const after = latestOf(begin, end);
   const delivered = new Map(events.map((event) => [event.position, event]));
   for (let position = from; position <= last; position++) {
     const event = delivered.get(position);
     const isOld = position < begin.position;
     if (event === undefined) {
-      if (!record.isSystem(position) && record.shows(position, end)) return `position ${position} is missing`;
+      if (!record.isSystem(position) && record.shows(position, after)) return `position ${position} is missing`;
     } else if (isOld && record.isRemovedByChange(position, begin)) return `position ${position} was removed before`;
     else if (isOld && !event.erased && record.isErased(position, begin))
       return `position ${position} was erased before`;
@@ -60,7 +61,8 @@ export function judgeRead(
     if (!outcomes.includes(found)) return `it returned ${found}, not ${outcomes.join(' or ')}`;
   }
   // A member whose clock is ahead hides events too early. A new maximum age may show them again.
-  const before = changes.length === 0 ? begin : { ...begin, now: 0 };
+  const before = { ...begin, now: changes.length === 0 ? Math.min(begin.now, end.now) : 0 };
+  const after = latestOf(begin, end);
   if (typeof answer === 'string') return stream === null ? `it returned ${answer}` : null;
   const inOrder = direction === 'forwards' ? answer : answer.toReversed();
   for (const [i, { position }] of inOrder.entries()) {
@@ -76,6 +78,11 @@ export function judgeRead(
     if (!shows(position, before)) return `position ${position} was removed before`;
     if (!erased && record.isErased(position, begin)) return `position ${position} was erased before`;
   }
-  const missing = wanted.find((position) => !shown.has(position) && shows(position, end));
+  const missing = wanted.find((position) => !shown.has(position) && shows(position, after));
   return missing === undefined ? null : `position ${missing} is missing`;
+}
+
+/** If the clock is set back during a read, either of its times may have counted. */
+function latestOf(begin: Moment, end: Moment): Moment {
+  return { ...end, now: Math.max(begin.now, end.now) };
 }

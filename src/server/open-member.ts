@@ -126,6 +126,7 @@ async function listenForPeers(settings: Settings, advertised: string, context: M
     host,
     port,
     tlsOptional: settings.tlsOptional,
+    electionMillis: settings.electionTimeout,
     connectionsMax: descriptors.peers,
     snapshotMemory: context.accounts.snapshots,
     refused: (kind) => {

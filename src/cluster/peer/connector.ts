@@ -31,6 +31,8 @@ export interface ConnectorOptions {
   readonly tlsOptional?: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** The election timeout, if connections must bear a longer silence than they do by default. */
+  readonly electionMillis?: number;
 }
 
 type Request = NonNullable<GuestRequest['request']>;
@@ -117,7 +119,7 @@ export class Connector {
   async #open(address: string, signal: AbortSignal, mayFallBack = false): Promise<FrameConnection> {
     const place = parseHostPort(address);
     if (place === null) throw refused(`${address} is not an address like 10.0.0.1:4002`);
-    const { clock, tls, tlsOptional = false } = this.#options;
+    const { clock, tls, tlsOptional = false, electionMillis } = this.#options;
     if (tls !== null) {
       try {
         return await this.#openSecured(place, await dialTcp(place, { clock, signal }, mayFallBack), tls, signal);
@@ -126,18 +128,19 @@ export class Connector {
         this.#warnings.warn(address, 'connecting to a member without TLS', { address, reason: error.message });
       }
     }
-    return new FrameConnection(await dialTcp(place, { clock, signal }, mayFallBack), clock, GUEST_PAYLOAD_MAX);
+    const socket = await dialTcp(place, { clock, signal }, mayFallBack);
+    return new FrameConnection(socket, clock, GUEST_PAYLOAD_MAX, electionMillis);
   }
 
   async #openSecured(place: HostPort, socket: Socket, tls: TlsSource, signal: AbortSignal): Promise<FrameConnection> {
-    const { clock } = this.#options;
+    const { clock, electionMillis } = this.#options;
     socket.on('error', () => undefined);
     const expired = (): Error =>
       withSubcode(new Error(`no TLS handshake within ${describeDuration(HANDSHAKE_MILLIS)}`), 'HANDSHAKE_FAILED');
     const secured = await withDeadline(clock, HANDSHAKE_MILLIS, signal, expired, (either) =>
       secureOutgoing(socket, place.host, tls.current, either),
     );
-    return new FrameConnection(secured, clock, GUEST_PAYLOAD_MAX);
+    return new FrameConnection(secured, clock, GUEST_PAYLOAD_MAX, electionMillis);
   }
 }
 

@@ -51,6 +51,8 @@ export interface PeerServerOptions {
   readonly tlsOptional?: boolean;
   readonly clock: Clock;
   readonly logger: Logger;
+  /** The election timeout, if connections must bear a longer silence than they do by default. */
+  readonly electionMillis?: number;
   /** Default 1,000. */
   readonly connectionsMax?: number;
   /** Memory for the snapshots that are being sent and received. Default 64 MiB. */
@@ -135,7 +137,12 @@ export class PeerServer {
 
   /** Never rejects. */
   async #serve(socket: Socket, secured: TLSSocket | null): Promise<void> {
-    const connection = new FrameConnection(socket, this.#options.clock, GUEST_PAYLOAD_MAX);
+    const connection = new FrameConnection(
+      socket,
+      this.#options.clock,
+      GUEST_PAYLOAD_MAX,
+      this.#options.electionMillis,
+    );
     const { remoteAddress } = connection;
     try {
       const host = this.#host;

@@ -18,6 +18,7 @@ import type {
 import type { InvariantViolation } from '../../../src/lib/assert.ts';
 import type { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
+import type { Clock } from '../../../src/lib/clock.ts';
 import { fixedTls } from '../net/fixed-tls.ts';
 import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
 import { PeerTransport } from '../../../src/cluster/peer/peer-transport.ts';
@@ -63,6 +64,8 @@ export interface RecordedMemberOptions {
   /** Default: an account of its own. */
   readonly snapshotMemory?: ByteBudget;
   readonly port?: number;
+  readonly clock?: Clock;
+  readonly electionMillis?: number;
   readonly tls?: TlsMaterial;
   readonly join?: JoinService['join'];
   /** Called with each chunk before it is recorded. */
@@ -88,7 +91,8 @@ export async function startMember(options: RecordedMemberOptions): Promise<Recor
     host: '127.0.0.1',
     port,
     tls: tls === null ? null : fixedTls(tls),
-    clock: systemClock,
+    clock: options.clock ?? systemClock,
+    electionMillis: options.electionMillis ?? 0,
     logger,
     onFatal,
     refused: (kind) => refused.push(kind),

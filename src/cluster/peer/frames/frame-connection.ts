@@ -43,6 +43,7 @@ export class FrameConnection {
   readonly #socket: Socket;
   readonly #clock: Clock;
   readonly #reader: FrameReader;
+  readonly #silenceMillis: number;
   #waiting: Frame[] = [];
   #waitingBytes = 0;
   #receive: ((frame: Frame) => void) | null = null;
@@ -52,11 +53,16 @@ export class FrameConnection {
   #heardAt: number;
   #sentAt: number;
 
-  /** Takes ownership of a connected socket. Delivers nothing before {@link receive} is called. */
-  constructor(socket: Socket, clock: Clock, payloadMax: number) {
+  /**
+   * Takes ownership of a connected socket. Delivers nothing before {@link receive} is called. A
+   * broken connection starts an election, so no silence within `electionMillis` ends it.
+   */
+  constructor(socket: Socket, clock: Clock, payloadMax: number, electionMillis = 0) {
     this.#socket = socket;
     this.#clock = clock;
     this.#reader = new FrameReader(payloadMax);
+    // The last ping can be an interval older than the other side's failure.
+    this.#silenceMillis = Math.max(SILENCE_MILLIS, electionMillis + PING_MILLIS);
     this.#heardAt = clock.monotonicMillis();
     this.#sentAt = this.#heardAt;
     socket.on('data', (chunk: Buffer) => {
@@ -232,7 +238,7 @@ export class FrameConnection {
     const paused = now - expected > PING_MILLIS || this.#socket.isPaused();
     if (paused) this.#heardAt = now;
     const isSending = this.#socket.writableLength > 0;
-    const limit = isSending || this.#reader.isWithinFrame ? BULK_SILENCE_MILLIS : SILENCE_MILLIS;
+    const limit = Math.max(this.#silenceMillis, isSending || this.#reader.isWithinFrame ? BULK_SILENCE_MILLIS : 0);
     if (now - this.#heardAt > limit) {
       this.close(new Error(`nothing arrived for ${describeDuration(limit)}`));
       return;

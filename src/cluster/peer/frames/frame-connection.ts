@@ -16,7 +16,10 @@ import type { Frame } from './frame.ts';
 
 /** An idle side sends a ping at this interval. */
 const PING_MILLIS = 1_000;
-/** After this long without a byte, the other side or the network has failed. */
+/**
+ * After this long without a byte, the other side or the network has failed. A long election timeout
+ * raises this limit.
+ */
 const SILENCE_MILLIS = 3_000;
 /**
  * The limit on silence while a large frame is in transit. It is longer, because a saturated link

@@ -87,6 +87,12 @@ export interface RaftConfig {
    * granted. Default true; false behaves like etcd-raft.
    */
   readonly commitInVoteRejections?: boolean;
+  /**
+   * During a transfer, the leader tells the target to campaign after each heartbeat that it
+   * answers. An earlier request may have been lost, or have come while the target could not
+   * campaign. Default true; false behaves like etcd-raft.
+   */
+  readonly repeatTimeoutNow?: boolean;
 }
 
 /** The settings including defaults. */
@@ -121,6 +127,7 @@ export function resolveConfig(config: RaftConfig): ResolvedConfig {
     stepDownOnRemoval: true,
     voteRequestsAfterAppend: true,
     commitInVoteRejections: true,
+    repeatTimeoutNow: true,
     ...config,
     sizePerMsgMax,
     committedSizePerReadyMax: config.committedSizePerReadyMax ?? sizePerMsgMax,

@@ -110,9 +110,12 @@ function handleAcknowledgement(raft: Raft, message: Message, progress: Progress)
     // The window has room again, so fill it.
     while (maybeSendAppend(raft, message.from, false));
   }
-  if (message.from === raft.leadTransferee && progress.match === log.lastIndex()) {
-    sendTimeoutNow(raft, message.from);
-  }
+  continueTransfer(raft, message.from, progress);
+}
+
+/** Tells the member to campaign, if it is the target of a transfer and has the whole log. */
+function continueTransfer(raft: Raft, id: number, progress: Progress): void {
+  if (id === raft.leadTransferee && progress.match === raft.log.lastIndex()) sendTimeoutNow(raft, id);
 }
 
 function handleHeartbeatResponse(raft: Raft, message: Message, progress: Progress): void {
@@ -123,6 +126,7 @@ function handleHeartbeatResponse(raft: Raft, message: Message, progress: Progres
   if (progress.match < raft.log.lastIndex() || progress.state === ProgressState.Probe) {
     sendAppend(raft, message.from);
   }
+  if (raft.config.repeatTimeoutNow) continueTransfer(raft, message.from, progress);
   handleReadAcknowledgement(raft, message.from, message.context);
 }
 

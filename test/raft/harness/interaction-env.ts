@@ -191,6 +191,7 @@ export class InteractionEnv {
       stepDownOnRemoval: isTrue(value(command, 'step-down-on-removal')),
       voteRequestsAfterAppend: false,
       commitInVoteRejections: false,
+      repeatTimeoutNow: false,
       readOnlyOption: value(command, 'read-only') === 'lease-based' ? 'lease-based' : 'safe',
       ...(committedMax === undefined ? {} : { committedSizePerReadyMax: Number(committedMax) }),
     };

@@ -127,10 +127,15 @@ it('has the anchors, links and images of each page, within the width of a phone'
   }
 });
 
-it('shows all columns of the settings on a laptop', async () => {
-  const page = await visit('reference/settings.html', { viewport: { width: 1280, height: 900 } });
+it('shows all columns of each table on a laptop', async () => {
+  const page = await visit('', { viewport: { width: 1280, height: 900 } });
   const hidden = '[...document.querySelectorAll("main table")].map((table) => table.scrollWidth - table.clientWidth)';
-  expect(await page.evaluate(hidden)).toEqual([0]);
+  const withTables = pages.filter((path) => /^\|/m.test(readText(path))).map(pathOf);
+  expect(withTables).toContain('reference/settings.html');
+  for (const path of [...withTables, 'reference/sdk/graveyar-client/classes/WrongExpectedVersionError.html']) {
+    await page.goto(site + path);
+    expect(new Set(await page.evaluate<number[]>(hidden)), path).toEqual(new Set([0]));
+  }
 });
 
 it('shows placeholders and braces as they are written, and follows links as GitHub does', async () => {

@@ -20,6 +20,7 @@ export function githubMarkdown(tree: string): MarkdownOptions {
       allowSomeHtml(markdown);
       escapeBraces(markdown);
       breakLongWords(markdown);
+      labelHeadings(markdown);
       redirectLinks(markdown, tree);
       renameConsoleBlocks(markdown);
     },
@@ -62,6 +63,17 @@ function breakLongWords({ renderer: { rules } }: MarkdownRenderer): void {
     const render = rules[name];
     if (render !== undefined) rules[name] = (...args) => render(...args).replace(/<[^>]*>|[^\s<]{24,}/g, addBreaks);
   }
+}
+
+/** VitePress labels the link of a heading with its Markdown, which a screen reader spells out. */
+function labelHeadings(markdown: MarkdownRenderer): void {
+  markdown.core.ruler.before('anchor', 'label_headings', ({ tokens }) => {
+    for (const [index, token] of tokens.entries()) {
+      if (tokens[index - 1]?.type !== 'heading_open') continue;
+      const words = token.children?.filter(({ type }) => type !== 'html_inline') ?? [];
+      token.content = words.map(({ content }) => content).join('');
+    }
+  });
 }
 
 function renameConsoleBlocks(markdown: MarkdownRenderer): void {

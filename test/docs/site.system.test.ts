@@ -147,6 +147,15 @@ it('shows placeholders and braces as they are written, and follows links as GitH
   expect(await attributes(page, 'main p a', 'href')).toEqual(links);
 });
 
+it('reads the link of a heading to a screen reader without its markup', async () => {
+  const page = await visit('sample.html');
+  expect(await attributes(page, 'h2 .header-anchor', 'aria-label')).toEqual(['Permalink to "1. --to-time & a_b"']);
+  await page.goto(`${site}reference/sdk/graveyar-client/unexported/type-aliases/JsonEvent.html`);
+  expect(await attributes(page, 'h1 .header-anchor', 'aria-label')).toEqual([
+    'Permalink to "Type Alias: JsonEvent<E>"',
+  ]);
+});
+
 it('copies the commands of a console block, without prompts and output', async () => {
   const page = await visit('sample.html', { permissions: ['clipboard-read', 'clipboard-write'] });
   await page.getByTitle('Switch to dark theme').first().waitFor();

@@ -3,16 +3,11 @@
  */
 import { status as Code } from '@grpc/grpc-js';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
-import {
-  Direction,
-  EventStoreService,
-  ReadResponse,
-  ReadStreamRequest,
-} from '../../wire/gen/graveyar/v1/event_store.ts';
 import type { RecordedEvent } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { PassedOnFailure } from '../../wire/status.ts';
 import { readText, readTime } from '../json/scalars.ts';
 import { sendJson } from '../refusal.ts';
+import { readEvents } from './read-events.ts';
 import type { ServedRequest } from './served-request.ts';
 
 /** Answers with the revision of the first event at or after `time`. Times never decrease. */
@@ -46,30 +41,12 @@ export async function lastRevision(served: ServedRequest): Promise<number> {
 }
 
 /**
- * Reads the first event from a revision on, or the last event if `from` is null. `isCurrent` says
- * that an earlier read has brought this member up to date, as that of the last event does.
+ * Reads the first event from a revision on, or the last event if `from` is null. The read of the
+ * last event brings this member up to date, so it must come first.
  */
-export async function readOne(
-  served: ServedRequest,
-  from: number | null,
-  streamId = readText(served.parameters.get('streamId') ?? '', 'streamId'),
-  isCurrent = from !== null,
-): Promise<RecordedEvent | undefined> {
-  const request: ReadStreamRequest = {
-    streamId,
-    direction: from === null ? Direction.DIRECTION_BACKWARDS : Direction.DIRECTION_FORWARDS,
-    fromRevision: from ?? undefined,
-    limit: 1,
-    consistency: isCurrent ? { kind: { $case: 'local', local: {} } } : undefined,
-    store: undefined,
-  };
-  let event: RecordedEvent | undefined;
-  await served.call(EventStoreService.readStream.path, {
-    send: () => ReadStreamRequest.encode(request).finish(),
-    receive: (message, flushed) => {
-      [event] = ReadResponse.decode(message).events;
-      flushed();
-    },
-  });
-  return event;
+async function readOne(served: ServedRequest, from: number | null): Promise<RecordedEvent | undefined> {
+  const streamId = readText(served.parameters.get('streamId') ?? '', 'streamId');
+  let found: RecordedEvent | undefined;
+  await readEvents(served, { streamId, from, limit: 1, isCurrent: from !== null }, (event) => (found = event));
+  return found;
 }

@@ -10,9 +10,21 @@ import { messageType } from '../json/descriptors.ts';
 import { writeMessage } from '../json/write-message.ts';
 import { sendJson } from '../refusal.ts';
 import { toHttpRefusal } from './failures.ts';
-import { readOne } from './find-revision.ts';
 import { LOOKUP_EVENTS_MAX } from './parameters.ts';
+import { readEvents } from './read-events.ts';
 import type { ServedRequest } from './served-request.ts';
+
+interface EventName {
+  readonly streamId: string;
+  readonly revision: number;
+}
+
+/** Consecutive revisions of a stream. */
+interface Run {
+  readonly streamId: string;
+  readonly from: number;
+  limit: number;
+}
 
 const EVENT = messageType('RecordedEvent');
 const NO_PAYLOADS = { data: Buffer.alloc(0), metadata: Buffer.alloc(0) };
@@ -24,18 +36,31 @@ export async function answerLookup(served: ServedRequest): Promise<void> {
   if (names.length === 0 || names.length > LOOKUP_EVENTS_MAX) {
     throw invalidArgument('event', `is given ${names.length} times`, `1 to ${LOOKUP_EVENTS_MAX} times`);
   }
-  const found: string[] = [];
-  for (const [at, { streamId, revision }] of names.map(parseName).entries()) {
+  const wanted = names.map(parseName);
+  const found = new Map<string, string>();
+  for (const [at, run] of runsOf(wanted).entries()) {
     // The first read brings this member up to date.
-    const event = await readOne(served, revision, streamId, at > 0).catch(unlessGone);
-    if (event?.revision !== revision) continue;
-    const bytes = RecordedEvent.encode({ ...event, ...NO_PAYLOADS }).finish();
-    found.push(writeMessage(EVENT, fromBinary(EVENT, bytes), served));
+    await readEvents(served, { ...run, isCurrent: at > 0 }, (event) => {
+      const bytes = RecordedEvent.encode({ ...event, ...NO_PAYLOADS }).finish();
+      found.set(`${event.revision}@${run.streamId}`, writeMessage(EVENT, fromBinary(EVENT, bytes), served));
+    }).catch(unlessGone);
   }
-  sendJson(served.response, `{"events":[${found.join(',\n')}]}`);
+  const events = wanted.flatMap(({ streamId, revision }) => found.get(`${revision}@${streamId}`) ?? []);
+  sendJson(served.response, `{"events":[${events.join(',\n')}]}`);
 }
 
-function parseName(name: string): { streamId: string; revision: number } {
+/** Joins consecutive revisions, because each read fetches the whole append of an event. */
+function runsOf(wanted: readonly EventName[]): Run[] {
+  const runs: Run[] = [];
+  for (const { streamId, revision } of wanted.toSorted((a, b) => a.revision - b.revision)) {
+    const run = runs.findLast((one) => one.streamId === streamId);
+    if (run !== undefined && revision <= run.from + run.limit) run.limit = revision - run.from + 1;
+    else runs.push({ streamId, from: revision, limit: 1 });
+  }
+  return runs;
+}
+
+function parseName(name: string): EventName {
   const [, digits, streamId = ''] = /^(\d+)@(.+)$/s.exec(name) ?? [];
   const revision = Number(digits);
   if (Number.isSafeInteger(revision)) return { streamId, revision };

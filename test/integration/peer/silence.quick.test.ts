@@ -1,18 +1,26 @@
 // How long members keep a silent connection. A member whose clock stands still sends no pings.
 import { describe, expect, it } from 'vitest';
+import { peerCertificates } from '../../support/cluster/peer-certificates.ts';
 import { startMember, untilConnected } from '../../support/cluster/peer-transports.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
-describe.each(['sender', 'receiver'] as const)('the %s of messages', (side) => {
+const SECURITY = { without: {}, with: { tls: peerCertificates.member } };
+
+describe.each([
+  ['sender', 'without'],
+  ['receiver', 'without'],
+  ['sender', 'with'],
+  ['receiver', 'with'],
+] as const)('the %s of messages %s TLS', (side, security) => {
   it.each([
     [1_000, 3_000],
     [2_000, 3_000],
     [10_000, 11_000],
   ])('with an election timeout of %i ms bears %i ms of silence, and no more', async (electionMillis, limit) => {
     const clocks = { sender: new ManualClock(), receiver: new ManualClock() };
-    const sender = await startMember({ id: 1, clock: clocks.sender, electionMillis });
-    const receiver = await startMember({ id: 2, clock: clocks.receiver, electionMillis });
+    const sender = await startMember({ id: 1, clock: clocks.sender, electionMillis, ...SECURITY[security] });
+    const receiver = await startMember({ id: 2, clock: clocks.receiver, electionMillis, ...SECURITY[security] });
     sender.transport.setPeers([receiver.peer]);
     await eventually('both streams', () => sender.connections.length === 2);
     clocks[side].advance(limit);

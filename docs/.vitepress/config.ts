@@ -26,6 +26,8 @@ export default defineConfig({
   srcDir: PAGES,
   outDir: OUTPUT,
   metaChunk: true,
+  // The browser loads each page whole, and would not use what the router has fetched ahead.
+  router: { prefetchLinks: false },
   // `dead-links.ts` checks them.
   ignoreDeadLinks: true,
   markdown: githubMarkdown(tree),

@@ -54,7 +54,7 @@ const buildSite = (...flags: string[]): Promise<string> => run(checkout, shell, 
 /** Serves files as GitHub Pages does. */
 const server = createServer(({ url = '' }, response) => {
   const path = join(served, url.replace(/\/$/, '/index.html'));
-  if (!existsSync(path)) response.writeHead(404).end();
+  if (!existsSync(path)) response.writeHead(404).end(readFileSync(join(served, BASE, '404.html')));
   else response.setHeader('content-type', TYPES[extname(path)] ?? 'application/octet-stream').end(readFileSync(path));
 });
 let site: string;
@@ -78,8 +78,8 @@ afterAll(async () => {
   await scratch.remove();
 });
 
-/** Opens a page. The test fails after any error, missing file or request that leaves the site. */
-async function visit(path: string, options: BrowserContextOptions = {}): Promise<Page> {
+/** Opens a page. The test fails after any other error, missing file or request that leaves the site. */
+async function visit(path: string, options: BrowserContextOptions = {}, expected?: RegExp): Promise<Page> {
   const page = await (browser as Browser).newPage(options);
   const problems: string[] = [];
   page.setDefaultTimeout(60_000);
@@ -88,7 +88,7 @@ async function visit(path: string, options: BrowserContextOptions = {}): Promise
   page.on('request', (request) => request.url().startsWith(site) || problems.push(request.url()));
   onTestFinished(async () => {
     await page.close();
-    expect(problems).toEqual([]);
+    expect(problems.filter((problem) => !expected?.test(problem))).toEqual([]);
   });
   await page.goto(site + path);
   return page;
@@ -180,10 +180,86 @@ it('offers a next page in the manual, and none in the reference of the SDK', asy
   expect(await attributes(page, '.pager-link', 'href')).toEqual([]);
 });
 
-async function search(words: string): Promise<Page> {
+/** Waits for the page's script, which gives the switch its title, and for the frames after it. */
+async function started(page: Page): Promise<void> {
+  await page.locator('[title^="Switch to"]').first().waitFor({ state: 'attached' });
+  await page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
+}
+
+/** Holds back the files whose address matches, until the result is called. */
+async function holdBack(page: Page, address: RegExp): Promise<() => void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  await page.route(address, (route) => promise.then(() => route.continue()));
+  return resolve;
+}
+
+it.each([
+  ['a reload', (page: Page) => page.reload()],
+  [
+    'a jump to a heading',
+    (page: Page) =>
+      page
+        .locator('.aside .outline-link')
+        .last()
+        .click()
+        .then(() => page.goBack()),
+  ],
+  [
+    'a visit to another page',
+    async (page: Page) => {
+      await page.locator(`.VPNavBarMenu a[href="${BASE}"]`).click();
+      await page.waitForURL(site);
+      await page.goBack();
+    },
+  ],
+])("keeps the reader's place after %s", async (_, leaveAndReturn) => {
+  const page = await visit('applications/sdk.html');
+  await started(page);
+  await page.evaluate('scrollTo(0, 1500)');
+  await leaveAndReturn(page);
+  await started(page);
+  await expect.poll(() => page.evaluate('scrollY')).toBe(1500);
+});
+
+it("keeps the reader's place when the scripts come late", async () => {
   const page = await visit('');
-  // The button is in the HTML before its script runs. The script also gives this switch its title.
-  await page.getByTitle('Switch to dark theme').first().waitFor();
+  const release = await holdBack(page, /\.lean\.js$/);
+  await page.goto(`${site}applications/sdk.html`, { waitUntil: 'domcontentloaded' });
+  await page.evaluate('scrollTo(0, 1500)');
+  release();
+  await started(page);
+  expect(await page.evaluate('scrollY')).toBe(1500);
+});
+
+it('shows the heading of an address below the bar, and its page in the sidebar', async () => {
+  const anchor = [...anchors(readText('docs/operating/kubernetes/standby.md'))][1];
+  const page = await visit(`operating/kubernetes/standby.html#${anchor}`);
+  await started(page);
+  const topOf = async (selector: string) => (await page.locator(selector).boundingBox())?.y;
+  expect(await topOf(`[id="${anchor}"]`)).toSatisfy((top: number) => top > 64 && top < 200);
+  expect(await topOf('.VPSidebar .is-active > .item')).toSatisfy((top: number) => top > 64 && top < 700);
+});
+
+it('leaves a lost connection to the browser, instead of saying that the page does not exist', async () => {
+  const page = await visit('start.html', {}, /net::ERR_|^data:/);
+  await started(page);
+  await page.context().setOffline(true);
+  await page.locator(`.VPSidebar a[href="${BASE}operating/kubernetes/standby.html"]`).click();
+  await expect.poll(() => page.url()).toMatch(/^chrome-error:/);
+});
+
+it.each([
+  ['concepts/', 'main h1', readText('docs/concepts.md').match(/(?<=^# ).*/)?.[0]],
+  ['gone/', '.NotFound h1', 'PAGE NOT FOUND'],
+])('answers the address %s with a whole page', async (path, selector, title) => {
+  const page = await visit('', {}, /status of 404/);
+  await page.goto(site + path, { waitUntil: 'commit' });
+  expect(await page.locator(selector).innerText()).toContain(title);
+});
+
+async function search(words: string, opened?: Page): Promise<Page> {
+  const page = opened ?? (await visit(''));
+  await started(page);
   await page.getByRole('button', { name: 'Search' }).click();
   await page.getByRole('searchbox').fill(words);
   return page;

@@ -1,6 +1,16 @@
 /**
- * The default theme, with the fonts of the reader's system.
+ * The default theme, with the fonts of the reader's system and our mends.
  */
 import './style.css';
+import type { Theme } from 'vitepress';
+import theme from 'vitepress/theme-without-fonts';
+import { completeAddress, leaveBrowsingToBrowser } from './browsing.ts';
 
-export { default } from 'vitepress/theme-without-fonts';
+export default {
+  extends: theme,
+  enhanceApp({ router }) {
+    if (import.meta.env.SSR) return;
+    completeAddress();
+    leaveBrowsingToBrowser(router);
+  },
+} satisfies Theme;

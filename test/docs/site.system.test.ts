@@ -289,6 +289,41 @@ it('finds a setting by its environment variable', async () => {
   await page.locator(`a.result[href="${BASE}reference/settings.html#settings"]`).waitFor();
 });
 
+it('says that it is searching until the index has come', async () => {
+  const page = await visit('');
+  const release = await holdBack(page, /localSearchIndex/);
+  const notice = 'getComputedStyle(document.querySelector(".results"), "::before").content';
+  await search('quagga', page);
+  expect(await page.evaluate(notice)).toBe('"Searching…"');
+  release();
+  await page.locator('a.result').waitFor();
+  expect(await page.evaluate(notice)).toBe('none');
+});
+
+it.each(['VPLocalSearchBox', 'localSearchIndex'])('offers a reload if a new site has replaced %s', async (file) => {
+  const page = await visit('', {}, /status of 404|Failed to fetch/);
+  await started(page);
+  await page.route(new RegExp(file), (route) => route.fulfill({ status: 404 }), { times: 1 });
+  const questions: string[] = [];
+  page.on('dialog', (dialog) => {
+    questions.push(dialog.message());
+    void dialog.accept();
+  });
+  await Promise.all([page.waitForEvent('load'), page.getByRole('button', { name: 'Search' }).click()]);
+  await (await search('quagga', page)).locator('a.result').waitFor();
+  expect(questions).toEqual([expect.stringContaining('Reload')]);
+});
+
+it('searches in a browser that blocks site data', async () => {
+  const page = await visit('', {}, /blocked/);
+  await page.addInitScript(`for (const name of ['localStorage', 'sessionStorage']) {
+    Object.defineProperty(window, name, { get() { throw new DOMException('blocked', 'SecurityError'); } });
+  }`);
+  await page.reload();
+  await search('quagga', page);
+  expect(await page.locator('a.result').getAttribute('href')).toBe(`${BASE}sample.html#1---to-time--a_b`);
+});
+
 it('has a reference of the SDK with its examples, and without its internals', async () => {
   const page = await visit('reference/sdk/graveyar-client/classes/GraveyarClient.html');
   expect(await page.locator('main pre').allInnerTexts()).toContainEqual(expect.stringContaining('client.append('));

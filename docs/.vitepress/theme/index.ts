@@ -5,6 +5,7 @@ import './style.css';
 import type { Theme } from 'vitepress';
 import theme from 'vitepress/theme-without-fonts';
 import { completeAddress, leaveBrowsingToBrowser } from './browsing.ts';
+import { bearBlockedStorage, reportMissingSearch } from './search.ts';
 
 export default {
   extends: theme,
@@ -12,5 +13,7 @@ export default {
     if (import.meta.env.SSR) return;
     completeAddress();
     leaveBrowsingToBrowser(router);
+    reportMissingSearch();
+    bearBlockedStorage();
   },
 } satisfies Theme;

@@ -257,6 +257,18 @@ it.each([
   expect(await page.locator(selector).innerText()).toContain(title);
 });
 
+it('prints the dark theme in dark ink, without the navigation', async () => {
+  const page = await visit('concepts.html', { colorScheme: 'dark' });
+  await started(page);
+  const ink = 'getComputedStyle(document.querySelector("main p")).color';
+  const onScreen = await page.evaluate(ink);
+  await page.evaluate(`addEventListener('beforeprint', () => (window.onPaper = ${ink}))`);
+  await page.pdf();
+  expect([await page.evaluate('onPaper'), await page.evaluate(ink)]).toEqual(['rgb(60, 60, 67)', onScreen]);
+  await page.emulateMedia({ media: 'print' });
+  expect(await page.locator(':is(.VPNav, .VPLocalNav, .VPSidebar):visible').count()).toBe(0);
+});
+
 async function search(words: string, opened?: Page): Promise<Page> {
   const page = opened ?? (await visit(''));
   await started(page);

@@ -7,6 +7,16 @@ import theme from 'vitepress/theme-without-fonts';
 import { completeAddress, leaveBrowsingToBrowser } from './browsing.ts';
 import { bearBlockedStorage, reportMissingSearch } from './search.ts';
 
+/** Printers leave out the background, so the dark theme would print pale text on white. */
+function printInLightTheme(): void {
+  const { classList } = document.documentElement;
+  addEventListener('beforeprint', () => {
+    if (!classList.contains('dark')) return;
+    classList.remove('dark');
+    addEventListener('afterprint', () => classList.add('dark'), { once: true });
+  });
+}
+
 export default {
   extends: theme,
   enhanceApp({ router }) {
@@ -15,5 +25,6 @@ export default {
     leaveBrowsingToBrowser(router);
     reportMissingSearch();
     bearBlockedStorage();
+    printInLightTheme();
   },
 } satisfies Theme;

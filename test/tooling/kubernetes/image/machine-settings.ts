@@ -37,11 +37,10 @@ function npmSetting(name: string): string {
  * Node in node_modules from both.
  */
 function askNpm(args: readonly string[]): string {
-  const path = (process.env['PATH'] ?? '')
-    .split(delimiter)
-    .filter((folder) => !folder.includes(`${sep}node_modules${sep}`));
-  const env: NodeJS.ProcessEnv = { ...process.env, PATH: path.join(delimiter) };
-  delete env['npm_config_global_prefix'];
+  const isInPackages = (path = ''): boolean => path.includes(`${sep}node_modules${sep}`);
+  const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !isInPackages(folder));
+  const kept = Object.entries(process.env).filter(([name, value]) => !(name.startsWith('npm_') && isInPackages(value)));
+  const env = { ...Object.fromEntries(kept), PATH: folders.join(delimiter) };
   const { stdout, error } = spawnSync('npm', args, { encoding: 'utf8', env });
   if (error !== undefined) throw new Error('building the image needs npm', { cause: error });
   return stdout.trim();

@@ -49,6 +49,7 @@ const shell = userShell(process.versions.node, scratch.path);
 const pages = listFiles().filter((path) => /^docs\/.*\.md$/.test(path));
 
 const pathOf = (page: string): string => page.replace(/^docs\/(README.md$)?/, '').replace(/\.md$/, '.html');
+const secondAnchorOf = (name: string) => [...anchors(readText(`docs/${name}.md`))][1];
 const buildSite = (...flags: string[]): Promise<string> => run(checkout, shell, 'npm', 'run', 'site', '--', ...flags);
 
 /** Serves files as GitHub Pages does. */
@@ -180,40 +181,36 @@ it('offers a next page in the manual, and none in the reference of the SDK', asy
   expect(await attributes(page, '.pager-link', 'href')).toEqual([]);
 });
 
-/** Waits for the page's script, which gives the switch its title, and for the frames after it. */
+/** Waits for the page's script, which gives the switch its title, and for the frame after it. */
 async function started(page: Page): Promise<void> {
   await page.locator('[title^="Switch to"]').first().waitFor({ state: 'attached' });
-  await page.evaluate('new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))');
+  await page.evaluate('new Promise((done) => setTimeout(() => requestAnimationFrame(done)))');
 }
 
 /** Holds back the files whose address matches, until the result is called. */
 async function holdBack(page: Page, address: RegExp): Promise<() => void> {
-  const { promise, resolve } = Promise.withResolvers<void>();
+  const { promise, resolve } = Promise.withResolvers<null>();
   await page.route(address, (route) => promise.then(() => route.continue()));
-  return resolve;
+  return () => resolve(null);
+}
+
+async function jumpAndReturn(page: Page): Promise<void> {
+  await page.locator('.aside .outline-link').last().click();
+  await page.goBack();
+}
+
+async function visitAndReturn(page: Page): Promise<void> {
+  await page.locator(`.VPNavBarMenu a[href="${BASE}"]`).click();
+  await page.waitForURL(site);
+  await page.goBack();
 }
 
 it.each([
-  ['a reload', (page: Page) => page.reload()],
-  [
-    'a jump to a heading',
-    (page: Page) =>
-      page
-        .locator('.aside .outline-link')
-        .last()
-        .click()
-        .then(() => page.goBack()),
-  ],
-  [
-    'a visit to another page',
-    async (page: Page) => {
-      await page.locator(`.VPNavBarMenu a[href="${BASE}"]`).click();
-      await page.waitForURL(site);
-      await page.goBack();
-    },
-  ],
-])("keeps the reader's place after %s", async (_, leaveAndReturn) => {
-  const page = await visit('applications/sdk.html');
+  ['a reload', `#${secondAnchorOf('applications/sdk')}`, (page: Page) => page.reload()],
+  ['a visit to another page', `#${secondAnchorOf('applications/sdk')}`, visitAndReturn],
+  ['a jump to a heading', '', jumpAndReturn],
+])("keeps the reader's place after %s", async (_, hash, leaveAndReturn) => {
+  const page = await visit(`applications/sdk.html${hash}`);
   await started(page);
   await page.evaluate('scrollTo(0, 1500)');
   await leaveAndReturn(page);
@@ -232,12 +229,40 @@ it("keeps the reader's place when the scripts come late", async () => {
 });
 
 it('shows the heading of an address below the bar, and its page in the sidebar', async () => {
-  const anchor = [...anchors(readText('docs/operating/kubernetes/standby.md'))][1];
+  const anchor = secondAnchorOf('operating/kubernetes/standby');
   const page = await visit(`operating/kubernetes/standby.html#${anchor}`);
   await started(page);
   const topOf = async (selector: string) => (await page.locator(selector).boundingBox())?.y;
   expect(await topOf(`[id="${anchor}"]`)).toSatisfy((top: number) => top > 64 && top < 200);
   expect(await topOf('.VPSidebar .is-active > .item')).toSatisfy((top: number) => top > 64 && top < 700);
+});
+
+it('leaves the sidebar where it is after a click in it', async () => {
+  const page = await visit('operating/kubernetes/standby.html');
+  await started(page);
+  const link = page.locator(`.VPSidebar a[href="${BASE}operating/kubernetes/volumes.html"]`);
+  await link.scrollIntoViewIfNeeded();
+  await page.evaluate('document.querySelector(".VPSidebar").scrollTop += 60');
+  const before = await link.boundingBox();
+  await link.click();
+  await page.waitForURL(/volumes/);
+  await started(page);
+  expect(await link.boundingBox()).toEqual(before);
+});
+
+it.each([
+  ['a link to the same page', (page: Page) => page.locator(`.VPSidebar a[href^="${BASE}#"]`).first().click()],
+  ['a turn to a wide screen', (page: Page) => page.setViewportSize({ width: 1180, height: 820 })],
+])("covers the page with a narrow screen's menu until %s", async (_, act) => {
+  const page = await visit('', { viewport: { width: 820, height: 1180 } });
+  const takesFocus = `{ const link = document.querySelector('main p a'); link.focus(); link.matches(':focus') }`;
+  await started(page);
+  await page.getByRole('button', { name: 'Menu', exact: true }).click();
+  await page.locator('.VPSidebar.open').waitFor();
+  expect(await page.evaluate(takesFocus)).toBe(false);
+  await act(page);
+  await page.locator('.VPBackdrop').waitFor({ state: 'detached' });
+  expect(await page.evaluate(takesFocus)).toBe(true);
 });
 
 it('leaves a lost connection to the browser, instead of saying that the page does not exist', async () => {

@@ -3,11 +3,16 @@
  * and takes a lost connection for a missing page. So the router only starts the first page.
  */
 import type { Router } from 'vitepress';
+import { scrollSidebar } from './sidebar.ts';
 
 /** Must be called before the router loads the first page. */
 export function leaveBrowsingToBrowser(router: Router): void {
   let hasStarted = false;
   let place = 0;
+  const restorePlaces = (): void => {
+    if (place > 0) scrollTo(0, place);
+    scrollSidebar();
+  };
   router.onBeforeRouteChange = (href) => {
     if (hasStarted) location.assign(href);
     return !hasStarted;
@@ -19,11 +24,8 @@ export function leaveBrowsingToBrowser(router: Router): void {
   router.onAfterRouteChange = () => {
     if (hasStarted) return;
     hasStarted = true;
-    // By the next frame, the router has scrolled away from the place, and the sidebar is there.
-    requestAnimationFrame(() => {
-      if (place > 0) scrollTo(0, place);
-      document.querySelector('.VPSidebar .is-active > .item')?.scrollIntoView({ block: 'center' });
-    });
+    // The router is about to ask for a frame in which it scrolls, so ours must come after that one.
+    setTimeout(() => requestAnimationFrame(restorePlaces));
   };
 }
 

@@ -6,6 +6,7 @@ import type { Theme } from 'vitepress';
 import theme from 'vitepress/theme-without-fonts';
 import { completeAddress, leaveBrowsingToBrowser } from './browsing.ts';
 import { bearBlockedStorage, reportMissingSearch } from './search.ts';
+import { closeMenuAfterUse } from './sidebar.ts';
 
 /** Printers leave out the background, so the dark theme would print pale text on white. */
 function printInLightTheme(): void {
@@ -23,6 +24,7 @@ export default {
     if (import.meta.env.SSR) return;
     completeAddress();
     leaveBrowsingToBrowser(router);
+    closeMenuAfterUse();
     reportMissingSearch();
     bearBlockedStorage();
     printInLightTheme();

@@ -16,5 +16,8 @@ export function termsOfSection(text: string): string[] {
 
 /** Returns the words of a query. A flag, or a name with underscores, is one word. */
 export function termsOfQuery(query: string): string[] {
-  return query.match(/(?<![\w-])--\w[\w-]*|[a-z\d]+_\w*|[^\s\p{P}]+/giu) ?? [];
+  const words = query.match(/(?<![\w-])--\w[\w-]*|[a-z\d]+_\w*|[^\s\p{P}]+/giu) ?? [];
+  // A single letter matches each word that begins with it, which spoils the order of the results.
+  const longer = words.filter((word) => word.length > 1);
+  return longer.length > 0 ? longer : words;
 }

@@ -265,6 +265,16 @@ it.each([
   expect(await page.evaluate(takesFocus)).toBe(true);
 });
 
+it.each(['.VPLocalNav .menu', '.VPNavBarHamburger'])('closes the menu of %s on Back, and hides it', async (button) => {
+  const page = await visit('start.html', { viewport: { width: 390, height: 740 } });
+  await started(page);
+  await page.evaluate('history.pushState({}, "", "#")');
+  await page.locator(button).click();
+  await page.locator('.VPSidebar.open, .VPNavScreen').waitFor();
+  await page.goBack();
+  await expect.poll(() => page.locator(':is(.VPSidebar, .VPNavScreen) a:visible').count()).toBe(0);
+});
+
 it('leaves a lost connection to the browser, instead of saying that the page does not exist', async () => {
   const page = await visit('start.html', {}, /net::ERR_|^data:/);
   await started(page);
@@ -280,6 +290,15 @@ it.each([
   const page = await visit('', {}, /status of 404/);
   await page.goto(site + path, { waitUntil: 'commit' });
   expect(await page.locator(selector).innerText()).toContain(title);
+});
+
+it('stays on its host when an address begins with two slashes', async () => {
+  const page = await visit('', {}, /status of 404|\/\/localhost/);
+  const { origin, port } = new URL(site);
+  await page.goto(`${origin}//localhost:${port}/gone`, { waitUntil: 'commit' });
+  await page.waitForURL(/gone\.html$/);
+  await started(page);
+  expect(new URL(page.url()).origin).toBe(origin);
 });
 
 it('prints the dark theme in dark ink, without the navigation', async () => {
@@ -320,6 +339,11 @@ it.each(['STORE_CHANGED', 'CQL_PASSWORD', '--to-time'])(
     for (const text of await results.allTextContents()) expect(text.toLowerCase()).toContain(name.toLowerCase());
   },
 );
+
+it('finds a heading first, although it has a word of one letter', async () => {
+  const first = (await search('A disk is full')).locator('a.result').first();
+  expect(await first.getAttribute('href')).toBe(`${BASE}operating/recovery.html#a-disk-is-full`);
+});
 
 it('finds a setting by its environment variable', async () => {
   const page = await search('GRAVEYAR_KURRENT_OMIT_CAUGHT_UP');

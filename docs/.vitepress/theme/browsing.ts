@@ -31,7 +31,10 @@ export function leaveBrowsingToBrowser(router: Router): void {
 
 /** Sends an address like `start/` to `start.html`. The router would show that page empty. */
 export function completeAddress(): void {
-  const { pathname, search, hash } = location;
   const isMissing = document.querySelector('#app:empty') !== null;
-  if (isMissing && !pathname.endsWith('.html')) location.replace(pathname.replace(/\/?$/, '.html') + search + hash);
+  if (!isMissing || location.pathname.endsWith('.html')) return;
+  // A path alone could begin with two slashes, and so name another host.
+  const address = new URL(location.href);
+  address.pathname = address.pathname.replace(/\/?$/, '.html');
+  location.replace(address);
 }

@@ -10,15 +10,18 @@ export function scrollSidebar(): void {
   // A browser that blocks site data has none.
   const storage = sessionStorage as Storage | undefined;
   if (sidebar === null) return;
-  sidebar.scrollTop = Number(storage?.getItem(PLACE));
+  // If this script comes late, the reader may have scrolled already.
+  sidebar.scrollTop ||= Number(storage?.getItem(PLACE));
   sidebar.querySelector('.is-active > .item')?.scrollIntoView({ block: 'nearest' });
   addEventListener('pagehide', () => storage?.setItem(PLACE, String(sidebar.scrollTop)));
 }
 
 /** An open menu locks the page. VitePress closes it only when its router shows another page. */
 export function closeMenuAfterUse(): void {
-  const close = (): void => document.querySelector<HTMLElement>('.VPBackdrop')?.click();
+  const close = (): void => document.querySelector<HTMLElement>('.VPBackdrop, .VPNavBarHamburger.active')?.click();
   matchMedia('(min-width: 960px)').addEventListener('change', close);
+  addEventListener('popstate', close);
+  addEventListener('pagehide', close);
   const closeForLink = ({ target }: Event): void => {
     if (target instanceof Element && target.closest('a') !== null) close();
   };

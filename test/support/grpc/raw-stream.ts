@@ -32,7 +32,8 @@ export class RawStream {
     this.status = new Promise((resolve) => {
       this.stream.once('close', () => {
         const message = decodeURIComponent(String(found['grpc-message'] ?? ''));
-        resolve({ code: Number(found['grpc-status'] ?? -1), message });
+        // Node is still handling the reset. It would abort if the test destroyed the session now.
+        setImmediate(resolve, { code: Number(found['grpc-status'] ?? -1), message });
       });
     });
     this.stream.resume();

@@ -5,10 +5,10 @@
 #           by --tls-directory.
 # Operator: the same image with the command `node /app/dist/operator/main.js`, which its chart sets.
 #
-# BUILD_IMAGE needs Node 24, npm and apt. BASE_IMAGE is the base of the final image. It needs only
+# BUILD_IMAGE needs Node 26, npm and apt. BASE_IMAGE is the base of the final image. It needs only
 # glibc 2.36 or later and libstdc++, as in a slim Debian. The build runs no command in it, so it
 # needs no shell.
-ARG BUILD_IMAGE=node:24-bookworm-slim
+ARG BUILD_IMAGE=node:26-bookworm-slim
 ARG BASE_IMAGE=debian:bookworm-slim
 
 # What BASE_IMAGE lacks: libatomic (for the RocksDB binding), Node, the command graveyar, and a data

@@ -55,7 +55,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - run: docker compose up --wait database
       - run: npm ci && npm run test:long -- cql
       - if: failure()

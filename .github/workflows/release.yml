@@ -12,7 +12,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 24
+          node-version: 26
       - uses: azure/setup-helm@v4
       - uses: docker/setup-qemu-action@v3
       # Docker's default driver cannot write an OCI archive.

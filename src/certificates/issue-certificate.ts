@@ -138,7 +138,7 @@ function signed(key: KeyObject, issuerKey: KeyObject, contents: Contents): Issue
   });
   return {
     certificate: new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString(),
-    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: key.export({ type: 'pkcs8', format: 'pem' }),
   };
 }
 

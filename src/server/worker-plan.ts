@@ -42,7 +42,7 @@ export function countWorkers(
   if (!machine.canMoveSockets()) {
     if (setting === 'auto') return 0;
     const problem = `Node ${process.version} cannot move sockets between threads`;
-    throw new CommandFailure(`--workers: ${problem}; use the latest Node 24, or --workers 0`, EXIT.usage);
+    throw new CommandFailure(`--workers: ${problem}; use the latest Node 26, or --workers 0`, EXIT.usage);
   }
   const needed = MEMORY_LIMIT_MIN + count * WORKER_BYTES;
   if (memory >= needed) return count;

@@ -40,7 +40,9 @@ class ReadModel {
       uuidOption: { content: { $case: 'string', string: {} } },
     } as Options;
     const call = client.read({ options });
-    call.on('data', (answer: ReadResp) => this.#take(answer)).on('error', ({ message }) => this.rows.push(message));
+    call
+      .on('data', (answer: ReadResp) => this.#take(answer))
+      .on('error', ({ message }: Error) => this.rows.push(message));
     return () => {
       call
         .removeAllListeners()

@@ -3,7 +3,7 @@
  * store. It runs random programs and compares every step with {@link LifeModel}. It is written
  * against the interface of the pipeline. Nothing else may write while it runs.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { isStoreError } from '../../src/domain/errors.ts';
 import { metadataStreamOf } from '../../src/domain/removal/stream-metadata.ts';
@@ -83,7 +83,7 @@ export function streamLifeContract(title: string, open: () => Promise<LifeSubjec
   describe(`stream metadata, retention, deletion and erasure on ${title}`, () => {
     it('match the model after every step of a random program', async () => {
       await fc.assert(
-        fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
+        fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), async (steps) => {
           const subject = await open();
           try {
             await play(subject, steps);

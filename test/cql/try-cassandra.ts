@@ -2,7 +2,6 @@
  * `npm run cassandra`: runs one Cassandra node on 127.0.0.1:9042, to try the CQL engine. Ctrl-C
  * ends it and removes its data.
  */
-import { once } from 'node:events';
 import { CassandraNode } from '../support/cql/cassandra-node.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -23,7 +22,7 @@ console.log('starting Cassandra; the first start downloads it with Maven');
 const directory = await temporaryDirectory();
 const [storage = 0, jmx = 0] = await freePorts(2);
 const node = await CassandraNode.create(directory.path, { native: PORT, storage, jmx }, {});
-const interrupted = Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
+const interrupted = new Promise((resolve) => process.once('SIGINT', resolve).once('SIGTERM', resolve));
 try {
   await node.start();
   console.log(`Cassandra serves 127.0.0.1:${PORT} in datacenter1; Ctrl-C ends it and removes its data`);

@@ -79,7 +79,7 @@ afterAll(async () => {
   await scratch.remove();
 });
 
-/** Opens a page. The test fails after any other error, missing file or request that leaves the site. */
+/** Opens a page. Any other error, missing file or request that leaves the site fails the test. */
 async function visit(path: string, options: BrowserContextOptions = {}, expected?: RegExp): Promise<Page> {
   const page = await (browser as Browser).newPage(options);
   const problems: string[] = [];

@@ -58,7 +58,7 @@ function nodeSdk(name: string, node: (directory: string) => string): SdkPrograms
 
 export const SDKS: readonly SdkPrograms[] = [
   nodeSdk('Node 20', (directory) => join(directory, 'node_modules/node/bin/node')),
-  nodeSdk('Node 24', () => process.execPath),
+  nodeSdk('Node 26', () => process.execPath),
   {
     name: 'Python',
     manifest: 'python/requirements.txt',

@@ -15,8 +15,8 @@ import { cacheDirectory, createOnce } from '../tooling/kubernetes/go-programs.ts
 import { npmProgram } from '../tooling/npm-programs.ts';
 import { listFiles, ROOT } from '../tooling/source-tree.ts';
 
-/** The versions of Node that the packages support. */
-export const VERSIONS = ['20.19.0', '22.22.0', process.versions.node] as const;
+/** The versions of Node that the packages support. The last is the oldest that runs the server. */
+export const VERSIONS = ['20.19.0', '22.22.0', process.versions.node, '24.12.0'] as const;
 
 /** The repository that the packages of the tests name. */
 export const REPOSITORY = 'https://git.example/Team/Events';
@@ -44,7 +44,7 @@ export function userShell(version: string, scratch: string): Environment {
   return { ...Object.fromEntries(inherited), ...own, npm_config_audit: 'false' };
 }
 
-/** The same on the newest Node, with npm 12 in place of the npm 11 that Node 24 brings. */
+/** The same on the newest Node, with npm 12 in place of the npm 11 that Node 26 brings. */
 export async function npm12Shell(scratch: string): Promise<Environment> {
   const shell = userShell(process.versions.node, scratch);
   return { ...shell, PATH: [join(await npmProgram('npm'), '../.bin'), shell['PATH']].join(delimiter) };

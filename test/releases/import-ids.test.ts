@@ -1,7 +1,7 @@
 // An import derives ids from the line that it makes of a row. So that line must never change.
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Columns } from '../../src/import-export/input/columns.ts';
 import { importInto } from '../support/client/import-into.ts';
@@ -44,7 +44,7 @@ it('makes the same line of a row as 0.4.0', async () => {
     }
     expect(new Columns({ column, ignoreOtherColumns: true }).toLine(row, isText)).toBe(line);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 it('resumes an import that 0.5.0 began', async () => {

@@ -1,6 +1,6 @@
 // Release 0.5.0 knows no summaries, and derives all rules anew. So it shows what a prune must free,
 // and it may write to the same archive in between.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { recordSource } from '../../src/ports/record-source.ts';
 import { StoredRecord } from '../../src/record/record.ts';
@@ -51,7 +51,7 @@ async function leftIn(files: TargetFiles): Promise<Record<'records' | 'ids' | 'p
 }
 
 it('frees what release 0.5.0 frees, whichever of the two wrote and pruned before', async () => {
-  const property = fc.asyncProperty(fc.array(anyRound, { maxLength: 8, size: 'max' }), async (rounds) => {
+  const property = fc.property(fc.array(anyRound, { maxLength: 8, size: 'max' }), async (rounds) => {
     const [twins, files] = [await Twins.open(), new Map() as TargetFiles];
     for (const { steps, isWriterOld, isPrunerOld, fileBytes, keptSeconds, streamsMax } of rounds) {
       for (const step of steps) await twins.play(step);

@@ -2,7 +2,7 @@
  * Arbitrary well-formed text. The `binary` unit of fast-check takes more than a second to build its
  * tables.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const SURROGATES = { first: 0xd800, count: 0x800 };
 

@@ -45,7 +45,7 @@ describe('packages', () => {
         ? Object.entries(manifestIn(version.slice('file:'.length))['optionalDependencies'] ?? {})
         : [[name, version] as const],
     );
-    expect(versions.filter(([, version]) => !/^\d+\.\d+\.\d+$/.test(version))).toEqual([]);
+    expect(versions.filter(([, version]) => !/^(npm:[\w-]+@)?\d+\.\d+\.\d+$/.test(version))).toEqual([]);
   });
 });
 

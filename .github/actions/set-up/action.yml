@@ -10,7 +10,7 @@ runs:
         apt-get install --yes --no-install-recommends libatomic1 default-jdk-headless maven openssl iproute2 python3-venv
     - uses: actions/setup-node@v4
       with:
-        node-version: 24
+        node-version: 26
     - uses: actions/setup-go@v5
       with:
         go-version: '1.26'

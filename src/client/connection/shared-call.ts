@@ -106,7 +106,7 @@ export class SharedCall<Result> {
     call.on('data', (message: Buffer) => {
       this.#received(message);
     });
-    call.on('error', (error) => {
+    call.on('error', (error: Error) => {
       this.#ended(this.isAnswered ? interruption(error) : error);
     });
     call.on('end', () => {

@@ -68,7 +68,7 @@ export class WorkerLink<Remote extends Methods<Remote>> {
   #add(name: keyof Remote, values: readonly unknown[], schedule: () => void): void {
     this.#values.push(name, values.length);
     for (const value of values) {
-      if (value instanceof Socket) this.#moved.push(value as unknown as Transferable);
+      if (value instanceof Socket) this.#moved.push(value);
       this.#values.push(value instanceof Uint8Array ? this.#take(value) : value);
     }
     this.#weight += 1;

@@ -3,7 +3,6 @@
  */
 import { Socket } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
-import type { Transferable } from 'node:worker_threads';
 import { defined } from '../../lib/assert.ts';
 import type { WorkerConnection } from '../../net/connection-gate.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
@@ -95,7 +94,7 @@ export function canMoveSockets(): boolean {
   const { port1 } = new MessageChannel();
   const socket = new Socket();
   try {
-    port1.postMessage(socket, [socket as unknown as Transferable]);
+    port1.postMessage(socket, [socket]);
     return true;
   } catch (error) {
     // Only a version that can move sockets notices that this one is not connected.

@@ -1,6 +1,6 @@
 // `graveyar import` keeps the order of its input whatever goes wrong, and changes no time silently.
 import { PassThrough, Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
@@ -42,7 +42,7 @@ describe('the order', () => {
     const history = fc.array(fc.tuple(fc.nat(5), fc.integer({ min: 1, max: 3 })), { maxLength: 40, size: 'max' });
     const faults = fc.array(fc.tuple(fc.constantFrom('lost', 'overload', 'writer'), fc.nat(10)), { maxLength: 4 });
     const cuts = fc.array(fc.nat(100), { maxLength: 3 });
-    const property = fc.asyncProperty(history, faults, cuts, fc.boolean(), async (appends, planned, percents, keep) => {
+    const property = fc.property(history, faults, cuts, fc.boolean(), async (appends, planned, percents, keep) => {
       const source = await serviceOfTest();
       await using session = source.client().session();
       await Promise.all(

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import type { GraveyarClient, StreamMetadata } from '../../../src/client/index.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
@@ -121,7 +121,7 @@ async function rewriteCompatibly({ address }: GrpcService, name: string): Promis
   expect(await append(client, contents)).toMatchObject({ result: { $case: 'success' } });
 }
 
-async function check<T>(property: fc.IAsyncProperty<T>): Promise<void> {
+async function check<T>(property: fc.Property<T>): Promise<void> {
   const seed = TEST_SEED;
   console.log(`TEST_SEED=${seed}`);
   await fc.assert(property, { seed, numRuns: runs(20), endOnFailure: true });
@@ -147,11 +147,11 @@ it('changes nothing else when metadata is read and written back', { timeout: 120
     { stream: 'a', kind: 'append', count: 2 },
   ];
   await withStore((source) => rewrites(beyondEnd, source));
-  await check(fc.asyncProperty(steps, (history) => withStore((source) => rewrites(history, source))));
+  await check(fc.property(steps, (history) => withStore((source) => rewrites(history, source))));
 });
 
 it('copies a store by export and import, resumed at any point, or directly', { timeout: 240_000 }, async () => {
-  const property = fc.asyncProperty(steps, steps, fc.nat({ max: 150 }), (early, late, percent) =>
+  const property = fc.property(steps, steps, fc.nat({ max: 150 }), (early, late, percent) =>
     withStore(async (source) => {
       const client = source.client();
       const [whole, resumed] = [join(directory, randomUUID()), join(directory, randomUUID())];

@@ -1,7 +1,7 @@
 // One contract for both protocols: the table of expected versions, and random operations by both
 // against one model.
 import { randomUUID } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Expected } from '../../../src/client/index.ts';
 import { leaderAndFollower } from '../../support/cql/cql-subjects.ts';
@@ -114,7 +114,7 @@ async function apply(
 
 it.each(['memory', 'CQL'])('random operations by both protocols agree with one model: %s', async (engine) => {
   const ways = await protocols(engine);
-  const property = fc.asyncProperty(fc.array(steps, { minLength: 10, maxLength: 30 }), async (all) => {
+  const property = fc.property(fc.array(steps, { minLength: 10, maxLength: 30 }), async (all) => {
     const [first, second] = [new Stream(), new Stream()];
     for (const step of all) {
       const stream = step.isFirst ? first : second;

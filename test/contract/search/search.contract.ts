@@ -2,7 +2,7 @@
  * The contract of searches, through the SDK on any store: a search equals a plain filter over all
  * events that its reader gets without one.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type {
   GraveyarClient,
@@ -170,7 +170,7 @@ export function searchContract(
       const client = services[rights].client();
       const readable = await client.readAll().toArray();
       const anySearch = searches(await services.all.client().readAll().toArray());
-      const property = fc.asyncProperty(anySearch, fc.integer({ min: 1, max: 3 }), async (filter, parts) => {
+      const property = fc.property(anySearch, fc.integer({ min: 1, max: 3 }), async (filter, parts) => {
         const expected = positions(readable.filter((event) => matches(event, filter)));
         expect(positions(readable.filter(localFilter(filter)))).toEqual(expected);
         const limit = Math.ceil((expected.length + 1) / parts);

@@ -2,7 +2,7 @@
  * The contract of every key-value store. Run it with `keyValueContract(name, open)`. `open` returns
  * an empty store; its `reopen` closes the store and opens it again with its contents.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, it } from 'vitest';
 import { defined } from '../../../src/lib/assert.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions } from '../../../src/storage/key-value/key-value.ts';
@@ -109,7 +109,7 @@ export function keyValueContract(name: string, open: () => Promise<OpenedKeyValu
 
     it('behaves like a map', async () => {
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(fc.array(change, { maxLength: 12 }), { maxLength: 6 }),
           fc.array(scan, { maxLength: 6 }),
           async (batches, scans) => {

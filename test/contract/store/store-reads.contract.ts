@@ -2,7 +2,7 @@
  * The reads of every store, compared with a plain list of the written events. A part of the
  * contract in `store.contract.ts`.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { DecisionNeed } from '../../../src/domain/append.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';
@@ -48,7 +48,7 @@ function matches({ items }: Query, { type, tags }: RecordedEvent): boolean {
 export function storeReads(fresh: () => Promise<StoreSubject>, numRuns: number): void {
   const property = async (check: (subject: StoreSubject, groups: WantedAppend[][]) => Promise<void>): Promise<void> => {
     await fc.assert(
-      fc.asyncProperty(anyGroups, async (groups) => {
+      fc.property(anyGroups, async (groups) => {
         const subject = await fresh();
         for (const group of groups) await subject.write(...group);
         await check(subject, groups);
@@ -86,7 +86,7 @@ export function storeReads(fresh: () => Promise<StoreSubject>, numRuns: number):
 
   it('finds the events of a query from any position in both directions', async () => {
     await fc.assert(
-      fc.asyncProperty(anyGroups, fc.array(anyQuery, { minLength: 1, maxLength: 4 }), async (groups, queries) => {
+      fc.property(anyGroups, fc.array(anyQuery, { minLength: 1, maxLength: 4 }), async (groups, queries) => {
         const subject = await fresh();
         for (const group of groups) await subject.write(...group);
         for (const query of queries) {

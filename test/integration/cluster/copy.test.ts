@@ -1,6 +1,6 @@
 // Copies into and out of a CQL database in memory: of any history, interrupted anywhere, and with
 // a database that loses or changes what it is given.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { copyStore } from '../../../src/transfer/copy/copy-store.ts';
 import type { CopyOptions, CopyReport } from '../../../src/transfer/copy/copy-store.ts';
@@ -84,27 +84,21 @@ async function expectSame(tables: CqlTables, { plain, decider }: Twins): Promise
 describe('a copy', () => {
   it('answers like its source, also if that went on after a partial or interrupted run', async () => {
     const steps = fc.array(anyTwinStep, { maxLength: 20, size: 'max' });
-    const property = fc.asyncProperty(
-      steps,
-      steps,
-      fc.nat(120),
-      fc.nat(8000),
-      async (early, late, crash, groupBytes) => {
-        const twins = await play(early);
-        const [first, second] = [memoryTables(), memoryTables()];
-        await copy(sourceOf(twins), first, { partial: true, groupBytes }, crashingAt(crash)).catch((error: unknown) => {
-          expect(String(error)).toContain('crashed');
-        });
-        await play(
-          late.filter(({ kind }) => kind !== 'erase'),
-          twins,
-        );
-        await copy(sourceOf(twins), first);
-        await expectSame(first, twins);
-        await copy(await openCqlSource(first, once), second, { groupBytes });
-        await expectSame(second, twins);
-      },
-    );
+    const property = fc.property(steps, steps, fc.nat(120), fc.nat(8000), async (early, late, crash, groupBytes) => {
+      const twins = await play(early);
+      const [first, second] = [memoryTables(), memoryTables()];
+      await copy(sourceOf(twins), first, { partial: true, groupBytes }, crashingAt(crash)).catch((error: unknown) => {
+        expect(String(error)).toContain('crashed');
+      });
+      await play(
+        late.filter(({ kind }) => kind !== 'erase'),
+        twins,
+      );
+      await copy(sourceOf(twins), first);
+      await expectSame(first, twins);
+      await copy(await openCqlSource(first, once), second, { groupBytes });
+      await expectSame(second, twins);
+    });
     await fc.assert(property, { numRuns: runs(60) });
   });
 

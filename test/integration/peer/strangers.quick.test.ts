@@ -2,7 +2,7 @@
 // gets past the handshake.
 import { once } from 'node:events';
 import type { Socket } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { MessageType } from '../../../src/raft/messages.ts';
 import { encodeFrame, FrameKind, sealFrame } from '../../../src/cluster/peer/frames/frame.ts';
@@ -121,7 +121,7 @@ describe('a stranger', () => {
     await untilConnected(a, b);
     const seed = TEST_SEED;
     const kinds = Object.values(FrameKind);
-    const noise = fc.sample(fc.uint8Array({ maxLength: 300 }), { numRuns: 120, seed });
+    const noise = await fc.sample(fc.uint8Array({ maxLength: 300 }), { numRuns: 120, seed });
     await Promise.all(
       noise.map(async (bytes, at) => {
         const socket = await connectTo(b.peer.address);

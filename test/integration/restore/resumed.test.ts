@@ -1,6 +1,6 @@
 // A restore that goes on after an interruption: what it reads, refuses and erases.
 import { randomBytes } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { recordSource } from '../../../src/ports/record-source.ts';
 import { joinGroup } from '../../../src/record/group.ts';
@@ -84,7 +84,7 @@ describe('a resumed restore', () => {
 
   it('accepts any single history, wherever it goes on', async () => {
     const steps = fc.array(anyTwinStep, { maxLength: 20, size: 'max' });
-    const property = fc.asyncProperty(steps, async (history) => {
+    const property = fc.property(steps, async (history) => {
       const twins = await Twins.open();
       for (const step of history) await twins.play(step);
       const archive = await openOrCreateArchive(memoryTarget(new Map()), SHOP, null);

@@ -1,6 +1,6 @@
 // Compares the Raft log with a simple model after crashes and failures at any operation of a disk
 // in memory.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { StoreError } from '../../../src/domain/errors.ts';
@@ -75,7 +75,7 @@ describe('Raft log after a crash', () => {
 
   it('has the state after the last acknowledged batch or a later one', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(step, { minLength: 1, maxLength: 40 }),
         fc.nat(),
         fc.nat(150),

@@ -1,6 +1,6 @@
 // The segment log after crashes and failures at any operation, on a disk in memory that behaves as
 // badly as the port allows.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { StoreError } from '../../../src/domain/errors.ts';
@@ -45,7 +45,7 @@ describe('segment log after a crash', () => {
 
   it('keeps every synced payload, and otherwise only complete batches in order, over several restarts', async () => {
     await fc.assert(
-      fc.asyncProperty(steps, fc.nat(), fc.nat(200), async (run, seed, failAfter) => {
+      fc.property(steps, fc.nat(), fc.nat(200), async (run, seed, failAfter) => {
         const random = new SeededRandom(seed);
         const fileSystem = new MemoryFileSystem(seed);
         /**

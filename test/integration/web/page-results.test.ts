@@ -1,6 +1,6 @@
 // The page's columns, the conditions that a click makes, and the files that it saves.
 import { writeFile } from 'node:fs/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { FieldValues } from '../../../src/domain/query/field-value.ts';
 import { parseCondition } from '../../../src/domain/query/parse-condition.ts';
@@ -22,9 +22,9 @@ function saved(format: 'csv' | 'jsonl', events: StoredEvent[]) {
 }
 const anything = (): boolean => true;
 
-it('makes a condition that means exactly the clicked key and value', () => {
+it('makes a condition that means exactly the clicked key and value', async () => {
   const unit = fc.constantFrom('a', 'not', 'has', 'in', 'or', '$.', '[0]', ...Array.from(' ,="\'\\<!(.-ü\n\u202e'));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, minLength: 1 }), fc.string({ unit }), fc.boolean(), (key, value, negated) => {
       const condition = `${negated ? 'not ' : ''}${conditionFor(key, JSON.stringify(value))}`;
       expect(parseCondition(condition, 'where')).toEqual({ keys: [key], op: '=', values: [value], negated });

@@ -50,7 +50,7 @@ async function work({ nodes, seeds, eventsMax, keepLines }: Block): Promise<void
     const { heapUsed, external } = process.memoryUsage();
     await send({ kind: 'ended', report: { ...result, violation, heapBytes: heapUsed + external } });
   }
-  process.disconnect();
+  process.disconnect?.();
 }
 
 // The parent process has ended, so nothing needs the results.

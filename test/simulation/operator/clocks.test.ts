@@ -1,7 +1,7 @@
 // Clocks jump forwards and back in the simulated world, with the failures of every other story. The
 // operator's clock and its Secrets are the real ones. TEST_SEED selects the lives, and PLAN_RUNS
 // sets their number.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { writeSecrets } from '../../../operator/apply/secret-actions.ts';
 import { checkedClock } from '../../../operator/kubernetes/checked-clock.ts';
@@ -101,7 +101,7 @@ async function liveWith({ seed, replicas, rounds }: Story, errorsOf: (jump: numb
 }
 
 it('issues nothing because one clock jumps, and converges', limits, async () => {
-  const property = fc.asyncProperty(anyStory, async (story) => {
+  const property = fc.property(anyStory, async (story) => {
     const one = (jump: number, { random }: World): Errors => ({
       ...RIGHT,
       [random.below(2) === 0 ? 'operator' : 'api']: jump,
@@ -113,7 +113,7 @@ it('issues nothing because one clock jumps, and converges', limits, async () => 
 
 // An operator of 0.7.0 leaves the same behind when only its own clock jumps.
 it('corrects what it has written while both clocks were wrong, and converges', limits, async () => {
-  const property = fc.asyncProperty(anyStory, async (story) => {
+  const property = fc.property(anyStory, async (story) => {
     expect(await liveWith(story, (jump) => ({ operator: jump, api: jump }))).toMatchObject({ hasSameKey: true });
   });
   await fc.assert(property, options);

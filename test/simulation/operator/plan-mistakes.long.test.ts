@@ -1,7 +1,7 @@
 // Mistakes planted in the rules of the plan. The laws of the simulated world must catch each of
 // them; otherwise the laws would prove nothing. The seed is fixed, so every run uses the same
 // lives.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { viewCluster } from '../../../operator/plan/cluster-view.ts';
 import type { Instance, Instances } from '../../../operator/plan/instance.ts';
@@ -12,12 +12,17 @@ import { live, stories } from './story.ts';
 const LIVES = 1500;
 
 /** The message of the first life that fails under these rules; null: none fails. */
-function firstFailure(rules: Partial<Rules>): string | null {
+function firstFailure(rules: Partial<Rules>): Promise<string | null> {
   const property = fc.property(stories('fresh'), (story) => {
     live(story, { ...RULES, ...rules });
   });
-  const { failed, errorInstance } = fc.check(property, { numRuns: LIVES, seed: 3, endOnFailure: true });
-  return failed && errorInstance instanceof Error ? (errorInstance.message.split('\n')[0] ?? '') : null;
+  return fc.assert(property, { numRuns: LIVES, seed: 3, endOnFailure: true }).then(
+    () => null,
+    (error: unknown) => {
+      if (error instanceof Error && error.cause instanceof Error) return error.cause.message.split('\n')[0] ?? '';
+      throw error;
+    },
+  );
 }
 
 /** Trusts any member that calls itself leader, even if no other follows it. */
@@ -79,7 +84,7 @@ describe('the laws of the simulated world catch a plan that', () => {
       /bootstraps|does not converge/,
     ],
   ];
-  it.each(mistakes)('%s', { timeout: 600_000 }, (_, rules, expected) => {
-    expect(firstFailure(rules)).toMatch(expected);
+  it.each(mistakes)('%s', { timeout: 600_000 }, async (_, rules, expected) => {
+    expect(await firstFailure(rules)).toMatch(expected);
   });
 });

@@ -1,7 +1,7 @@
 // The plan in a simulated world. Whatever fails, in whatever order, the plan never breaks a law
 // (test/simulation/operator/laws.ts). When the failures end, it brings the cluster to the state in
 // the spec. TEST_SEED selects the lives, and PLAN_RUNS sets their number.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runs, TEST_SEED } from '../../support/runs.ts';
 import type { Round } from './life.ts';
@@ -16,8 +16,8 @@ describe('the plan, whatever fails,', () => {
     ['with fresh observations', stories('fresh')],
     ['with stale observations', stories('stale')],
     ['while kept volumes are hidden', KEPT_VOLUMES],
-  ])('breaks no law, and the cluster converges, %s', { timeout: 2_000 * options.numRuns }, (_, anyStory) => {
-    fc.assert(
+  ])('breaks no law, and the cluster converges, %s', { timeout: 2_000 * options.numRuns }, async (_, anyStory) => {
+    await fc.assert(
       fc.property(anyStory, (story) => {
         expect(live(story)).toBeGreaterThan(0);
       }),

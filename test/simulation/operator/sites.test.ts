@@ -1,6 +1,6 @@
 // Hibernation, a primary and a standby in the simulated world, with the failures of every other
 // story. TEST_SEED selects the lives, and PLAN_RUNS sets their number.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { defined } from '../../../src/lib/assert.ts';
 import { runs, TEST_SEED } from '../../support/runs.ts';
@@ -66,7 +66,7 @@ function rest(life: Life): boolean {
   return life.world.api.resource.status.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
 }
 
-it('hibernates and resumes at any moment, and keeps or drops a silent standby', limits, () => {
+it('hibernates and resumes at any moment, and keeps or drops a silent standby', limits, async () => {
   const property = fc.property(anyStory, ({ seed, replicas, rounds }) => {
     const world = new World(seed, replicas);
     const life = new Life(world, { remembers: true });
@@ -95,7 +95,7 @@ it('hibernates and resumes at any moment, and keeps or drops a silent standby', 
     check(world, life.calm() !== null, deviations(world).join('; '));
     expect(world.bootstraps).toBe(1);
   });
-  fc.assert(property, options);
+  await fc.assert(property, options);
 });
 
 it('promotes a standby whose StatefulSet was edited to own its volume', () => {
@@ -112,7 +112,7 @@ it('promotes a standby whose StatefulSet was edited to own its volume', () => {
   check(world, life.calm() !== null, deviations(world).join('; '));
 });
 
-it('promotes a standby once, only on request, and only with a complete copy', limits, () => {
+it('promotes a standby once, only on request, and only with a complete copy', limits, async () => {
   const property = fc.property(anyStory, ({ seed, replicas, rounds }) => {
     const world = new World(seed, replicas);
     const life = new Life(world, { remembers: true });
@@ -140,5 +140,5 @@ it('promotes a standby once, only on request, and only with a complete copy', li
     expect(resource.status.clusterId).toBe('fork');
     expect(world.store()?.lastIndex).toBeGreaterThanOrEqual(primary.lastIndex);
   });
-  fc.assert(property, options);
+  await fc.assert(property, options);
 });

@@ -1,5 +1,5 @@
 // Stories: random lives of a cluster, and how one is run and judged.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Rules } from '../../../operator/plan/rules.ts';
 import type { Disturbance } from './disturbance.ts';
 import { DISTURBANCES } from './disturbance.ts';

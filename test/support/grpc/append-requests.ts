@@ -1,7 +1,7 @@
 /**
  * Random append requests, and the domain objects that they stand for.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Append } from '../../../src/domain/append.ts';
 import type { AppendEventRequest, ExpectedVersion } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 

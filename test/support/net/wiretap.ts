@@ -21,7 +21,7 @@ export async function tap(port: number): Promise<Wiretap> {
       [client, upstream],
       [upstream, client],
     ] as const) {
-      from.on('data', (chunk) => chunks.push(chunk));
+      from.on('data', (chunk: Buffer) => chunks.push(chunk));
       from.on('error', () => to.destroy());
       from.pipe(to);
     }

@@ -1,7 +1,7 @@
 /**
  * GraveyarClusters for tests: a minimal one, and arbitrary valid ones.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ClusterSpecInput } from '../../../operator/api/cluster-spec.ts';
 import { CLUSTER_SIZES } from '../../../operator/api/cluster-spec.ts';
 import { SECURITY_MODES } from '../../../operator/api/security.ts';

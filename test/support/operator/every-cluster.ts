@@ -1,7 +1,7 @@
 /**
  * Many valid clusters with one member each, and the pod and the settings of that member.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { GraveyarCluster } from '../../../operator/api/graveyar-cluster.ts';
 import { memberStatefulSet } from '../../../operator/resources/member-stateful-set.ts';
@@ -22,7 +22,9 @@ export function there<T>(value: T | undefined | null): T {
  * Clusters and members, generated once for all tests of this file, because that takes longer than
  * the tests.
  */
-export const SAMPLE = fc.sample(fc.tuple(anyCluster, fc.integer({ min: 1, max: MEMBER_NUMBER_MAX })), runs(300));
+export const SAMPLE = await fc.sample(fc.tuple(anyCluster, fc.integer({ min: 1, max: MEMBER_NUMBER_MAX })), {
+  numRuns: runs(300),
+});
 
 export function forEveryCluster(check: (cluster: GraveyarCluster, member: string) => void): void {
   for (const [cluster, number] of SAMPLE) {

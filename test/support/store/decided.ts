@@ -2,7 +2,7 @@
  * Decided appends for storage tests: arbitrary ones for property tests, and a builder that assigns
  * positions and revisions like the pipeline.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { DecidedAppend } from '../../../src/domain/append.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';
 import { eventId } from '../events.ts';

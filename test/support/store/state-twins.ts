@@ -2,7 +2,7 @@
  * Two event states with the same random history, of which one reclaims space. Everything that users
  * can learn from them must be equal.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
 import type { RecordedEvent } from '../../../src/domain/event.ts';
 import { changeRetention, encodeRetention, KEEP_ALL, tombstone } from '../../../src/domain/removal/retention.ts';

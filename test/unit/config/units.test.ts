@@ -1,5 +1,5 @@
 // Sizes and durations as text: they are exact, and round-trip.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatDuration, parseDuration } from '../../../src/config/duration.ts';
 import { describeDuration } from '../../../src/lib/text/quantities.ts';
@@ -26,8 +26,8 @@ describe('sizes', () => {
     expect(parseSize(text)).toBeNull();
   });
 
-  it('round-trip when they are printed', () => {
-    fc.assert(fc.property(fc.maxSafeNat(), (bytes) => parseSize(formatSize(bytes)) === bytes));
+  it('round-trip when they are printed', async () => {
+    await fc.assert(fc.property(fc.maxSafeNat(), (bytes) => parseSize(formatSize(bytes)) === bytes));
     expect(formatSize(67_108_864)).toBe('64MiB');
     expect(formatSize(2e9)).toBe('2GB');
   });
@@ -61,8 +61,10 @@ describe('durations', () => {
     },
   );
 
-  it('round-trip when they are printed', () => {
-    fc.assert(fc.property(fc.nat({ max: 2 ** 40 }), (millis) => parseDuration(formatDuration(millis)) === millis));
+  it('round-trip when they are printed', async () => {
+    await fc.assert(
+      fc.property(fc.nat({ max: 2 ** 40 }), (millis) => parseDuration(formatDuration(millis)) === millis),
+    );
     expect(formatDuration(90_000)).toBe('90s');
     const described = [2_592_000_000, 3_600_000, 1500].map(describeDuration);
     expect(described).toEqual(['30 days', '1 hour', '1500 ms']);

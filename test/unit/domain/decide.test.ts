@@ -1,5 +1,5 @@
 // Compares decisions with a naive model of the store (a list of events), and tests each rule.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Append, AppendCondition, ExpectedVersion } from '../../../src/domain/append.ts';
 import { decide } from '../../../src/domain/decide.ts';
@@ -174,8 +174,8 @@ describe('decide: positions', () => {
 });
 
 describe('decide: compared with the naive model', () => {
-  it('gives the same answers for any sequence of appends', () => {
-    fc.assert(
+  it('gives the same answers for any sequence of appends', async () => {
+    await fc.assert(
       fc.property(fc.array(appendArbitrary, { maxLength: 25 }), (appends) => {
         const model = new ModelStore();
         for (const asked of appends) {

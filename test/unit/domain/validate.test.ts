@@ -1,5 +1,5 @@
 // Both sides of every limit of an append, a query and a filter, and the field path in the error.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { StreamAppend } from '../../../src/domain/append.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
@@ -46,8 +46,8 @@ function textOf(bytes: number, character: string): string {
 const CHARACTERS = ['a', 'é', '漢', '😀'];
 
 describe('utf8Length', () => {
-  it('returns the encoded length of every well-formed text', () => {
-    fc.assert(
+  it('returns the encoded length of every well-formed text', async () => {
+    await fc.assert(
       fc.property(anyText, (text) => {
         expect(utf8Length(text)).toBe(Buffer.byteLength(text));
       }),

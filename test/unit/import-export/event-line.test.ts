@@ -1,6 +1,6 @@
 // Events as lines: exported events are imported byte for byte, ids are stable, and errors name the
 // problem.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { formatEventLine, parseEventLine } from '../../../src/import-export/event-line.ts';
 import { rawMembers } from '../../../src/lib/text/raw-members.ts';
@@ -61,7 +61,7 @@ describe('event lines', () => {
     expect(() => parseEventLine(line, () => ID)).toThrow(reason);
   });
 
-  it('round-trip every event, whatever its bytes', () => {
+  it('round-trip every event, whatever its bytes', async () => {
     const json = fc.json().map((value) => Buffer.from(value));
     const payload = fc.oneof(
       json,
@@ -76,7 +76,7 @@ describe('event lines', () => {
       data: payload,
       metadata: payload,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(
         event,
         fc.string({ minLength: 1 }).map((id) => `s${id}`),
@@ -97,8 +97,8 @@ describe('event lines', () => {
 });
 
 describe('raw members', () => {
-  it('find the text of every value of any object', () => {
-    fc.assert(
+  it('find the text of every value of any object', async () => {
+    await fc.assert(
       fc.property(fc.dictionary(fc.string(), fc.jsonValue()), fc.constantFrom(undefined, 1, '\t'), (object, indent) => {
         const found = rawMembers(JSON.stringify(object, null, indent));
         const parsed = [...found].map(([name, raw]) => [name, JSON.parse(raw) as unknown]);

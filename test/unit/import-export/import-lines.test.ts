@@ -1,5 +1,5 @@
 // How an import splits its input into lines, and derives their ids.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EventLineError } from '../../../src/import-export/event-line.ts';
 import { lineId } from '../../../src/import-export/line-ids.ts';
@@ -28,7 +28,7 @@ async function collect(source: AsyncIterable<LineBatch>): Promise<{ lines: strin
 
 describe('line source', () => {
   it('returns the same lines however the bytes are split', async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(fc.string({ unit: 'grapheme' }).map((line) => line.replace(/[\r\n]/g, ''))),
       fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }),
       async (lines, sizes) => {

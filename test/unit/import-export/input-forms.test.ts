@@ -1,6 +1,6 @@
 // How an import reads named forms of times, and finds an array in a JSON object.
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { nestedArray } from '../../../src/import-export/input/nested-array.ts';
 import { TIME_FORMATS } from '../../../src/import-export/input/time-format.ts';
@@ -31,7 +31,7 @@ async function arrayIn(text: string, size: number): Promise<string> {
 it('finds the array of each object among other values, however the bytes are split', async () => {
   const value = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.constantFrom('\\', '"]}', { a: { 'ä"': [1] } }));
   const items = fc.array(value, { maxLength: 3 });
-  const property = fc.asyncProperty(value, items, fc.integer({ min: 1, max: 99 }), async (other, array, size) => {
+  const property = fc.property(value, items, fc.integer({ min: 1, max: 99 }), async (other, array, size) => {
     const text = JSON.stringify({ 'ä"': [other], a: { a: other, 'ä"': array, z: other }, z: other });
     expect(await arrayIn(`\ufeff${text}\r\n${text}`, size)).toBe(JSON.stringify(array).repeat(2));
     await expect(arrayIn(text.slice(0, -1), size)).rejects.toThrow('ends early');

@@ -1,10 +1,10 @@
 // The check of revisions gives the same answers from memory and from its temporary file.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { StreamOrder } from '../../../src/import-export/stream-order.ts';
 import { runs, TEST_SEED } from '../../support/runs.ts';
 
-it('finds the same revisions out of order however few streams fit into memory', () => {
+it('finds the same revisions out of order however few streams fit into memory', async () => {
   const lines = fc.array(fc.tuple(fc.constantFrom('a', 'a\0b', 'b', 'c'), fc.nat(12)), { maxLength: 60, size: 'max' });
   const property = fc.property(lines, fc.integer({ min: 1, max: 5 }), (given, streamsMax) => {
     const order = new StreamOrder(true, streamsMax);
@@ -24,5 +24,5 @@ it('finds the same revisions out of order however few streams fit into memory', 
     order.database.close();
   });
   console.log(`TEST_SEED=${TEST_SEED}`);
-  fc.assert(property, { seed: TEST_SEED, numRuns: runs(200) });
+  await fc.assert(property, { seed: TEST_SEED, numRuns: runs(200) });
 });

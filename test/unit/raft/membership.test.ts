@@ -1,6 +1,6 @@
 // Configuration changes: the changer over random histories, the encoding of a change, and the
 // tracker.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { applyChange, restoreMembership, simpleChange } from '../../../src/raft/conf-change/changer.ts';
 import type { Membership } from '../../../src/raft/conf-change/changer.ts';
@@ -51,8 +51,8 @@ function overlap(before: ConfState, after: ConfState): boolean {
 }
 
 describe('changer', () => {
-  it('produces, from any history, configurations that overlap step by step and can be restored', () => {
-    fc.assert(
+  it('produces, from any history, configurations that overlap step by step and can be restored', async () => {
+    await fc.assert(
       fc.property(fc.array(anyChange, { maxLength: 12 }), (changes) => {
         let membership = restoreMembership({ ...EMPTY_CONF_STATE, voters: [1, 2, 3] }, defaults);
         for (const change of changes) {
@@ -99,14 +99,14 @@ describe('changer', () => {
 });
 
 describe('the encoding of a change', () => {
-  it('round-trips', () => {
-    fc.assert(
+  it('round-trips', async () => {
+    await fc.assert(
       fc.property(anyChange, (change) => {
         const data = encodeConfChange(change, EntryType.ConfChangeV2);
         expect(decodeConfChange({ type: EntryType.ConfChangeV2, data })).toEqual(change);
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(singleStep, context, (single, note) => {
         const change = confChange([single], ConfChangeTransition.Auto, note);
         const data = encodeConfChange(change, EntryType.ConfChange);
@@ -115,7 +115,7 @@ describe('the encoding of a change', () => {
     );
   });
 
-  it('is canonical: decoded changes encode to the same bytes', () => {
+  it('is canonical: decoded changes encode to the same bytes', async () => {
     const types = fc.constantFrom(EntryType.ConfChange, EntryType.ConfChangeV2);
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 12 }),
@@ -125,7 +125,7 @@ describe('the encoding of a change', () => {
           .map((old, i) => (i === at ? byte : old)),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(types, bytes, (type, data) => {
         const change = decodeConfChange({ type, data });
         if (change === undefined || (type === EntryType.ConfChangeV2 && data.length === 0)) return;

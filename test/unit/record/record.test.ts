@@ -1,6 +1,6 @@
 // Compares the append record with a plain model and with the generated protobuf code, and corrupts
 // every byte.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DecidedAppend } from '../../../src/domain/append.ts';
 import type { RecordedEvent } from '../../../src/domain/event.ts';
@@ -68,8 +68,8 @@ describe('append record', () => {
     expect(repeats).toEqual([1, 4]);
   });
 
-  it('round-trips the decided append', () => {
-    fc.assert(
+  it('round-trips the decided append', async () => {
+    await fc.assert(
       fc.property(anyAppend, (append) => {
         const record = encode(append);
         verifyRecord(record);
@@ -95,8 +95,8 @@ describe('append record', () => {
     );
   });
 
-  it('decodes, in any range of events, as a ReadResponse with the generated code', () => {
-    fc.assert(
+  it('decodes, in any range of events, as a ReadResponse with the generated code', async () => {
+    await fc.assert(
       fc.property(anyAppend, fc.nat(5), fc.nat(5), (append, a, b) => {
         const record = encode(append);
         const [from, to] = [Math.min(a, b, record.count), Math.min(Math.max(a, b), record.count)];
@@ -171,8 +171,8 @@ describe('group', () => {
     });
   };
 
-  it('round-trips, with records as views into its bytes', () => {
-    fc.assert(
+  it('round-trips, with records as views into its bytes', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 1, maxLength: 6 }),
         fc.maxSafeNat(),
@@ -200,8 +200,8 @@ describe('group', () => {
     expect(() => encodeGroup([first, { ...second, firstPosition: 2 }])).toThrow(/expected position 1/);
   });
 
-  it('rejects invalid bytes only with STORAGE_CORRUPT', () => {
-    fc.assert(
+  it('rejects invalid bytes only with STORAGE_CORRUPT', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, versioned) => {
         if (versioned && bytes.length > 0) bytes[0] = 1;
         expect(() => decodeGroup(bytes, 'everything')).toThrow(expect.objectContaining({ code: 'STORAGE_CORRUPT' }));

@@ -1,5 +1,5 @@
 // The events of users, roles and tokens: every change survives, and anything else changes nothing.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeChange, encodeChange } from '../../../src/security/access-events.ts';
 import type { AccessChange } from '../../../src/security/access-events.ts';
@@ -19,9 +19,9 @@ it.each(CHANGES)('$kind is read as it was written', (change) => {
   expect(decodeChange(encodeChange(change, 'admin'))).toEqual(change);
 });
 
-it('any other data changes nothing', () => {
+it('any other data changes nothing', async () => {
   const types = CHANGES.map((change) => encodeChange(change, null).type);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...types, 'other'), fc.json(), (type, json) => {
       expect(decodeChange({ type, data: Buffer.from(json) })).toBeNull();
     }),

@@ -1,5 +1,5 @@
 // An overlay reads like an engine that took the same writes, and leaves its own engine as it is.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { KeyValue, ScanOptions } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
@@ -37,7 +37,7 @@ async function scanned(
 
 it('shows its changes in place of the entries of the engine', async () => {
   const range = fc.record({ gte: key, lt: key });
-  const property = fc.asyncProperty(changes, changes, range, scan, async (stored, later, within, options) => {
+  const property = fc.property(changes, changes, range, scan, async (stored, later, within, options) => {
     const engine = await changed(new MemoryKeyValue(), stored);
     const before = await scanned(engine);
     const overlay = await changed(new OverlayKeyValue(engine), later);

@@ -1,6 +1,6 @@
 // A store with the stream index in runs reads like one with a key for each entry: at any time,
 // after a crash at any write, and beside merges and deletions.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { DEFAULT_SHAPE } from '../../../src/storage/state/event-id-index/index-shape.ts';
@@ -95,7 +95,7 @@ async function contentOf(keyValue: KeyValue): Promise<string> {
 
 describe('a store with the stream index in runs', () => {
   it('reads like a plain one, and after a crash like a plain one before or after the write', async () => {
-    const property = fc.asyncProperty(fc.array(step, { size: 'medium', maxLength: 25 }), async (steps) => {
+    const property = fc.property(fc.array(step, { size: 'medium', maxLength: 25 }), async (steps) => {
       const [engine, model, append] = [await emptyEngine(), new MemoryKeyValue(), appender()];
       const write = engine.write.bind(engine);
       let recovered: string[] = [];
@@ -120,7 +120,7 @@ describe('a store with the stream index in runs', () => {
   });
 
   it('shows each surviving entry once to a read that runs concurrently with merges and deletions', async () => {
-    const property = fc.asyncProperty(fc.scheduler(), fc.nat(9), fc.boolean(), async (scheduler, from, reverse) => {
+    const property = fc.property(fc.scheduler(), fc.nat(9), fc.boolean(), async (scheduler, from, reverse) => {
       const [engine, append] = [await emptyEngine(), appender()];
       const runs = await StreamRuns.open(engine, 'here', LIMITS);
       for (let n = 0; n < 12; n++) await runs.write(append(one(0)));
@@ -212,7 +212,7 @@ describe('a store with the stream index in runs', () => {
   it('gets the same entries from a bulk load, also after a crash, and has no journal after its flush', async () => {
     const item = fc.tuple(fc.constantFrom('a', 'ab', 'ü', 'x'.repeat(1024)), fc.constantFrom(...LEFT));
     const groups = fc.array(fc.array(item, { minLength: 1, maxLength: 40 }), { minLength: 1, maxLength: 6 });
-    const property = fc.asyncProperty(groups, async (wanted) => {
+    const property = fc.property(groups, async (wanted) => {
       const [engine, model, history] = [await emptyEngine(), new MemoryKeyValue(), new History()];
       const runs = await StreamRuns.open(engine, 'here', { ...BULK_LIMITS, bytes: 4096 });
       const states = [await EventState.open(runs), await EventState.open(model)];

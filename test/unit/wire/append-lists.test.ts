@@ -1,5 +1,5 @@
 // The lists of sessions, written by hand, agree with the generated code.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeAnswers, encodeAnswers } from '../../../src/wire/lists/append-answers.ts';
 import { encodeList } from '../../../src/wire/lists/requests.ts';
@@ -40,8 +40,8 @@ const answer: fc.Arbitrary<SessionAnswer> = fc.oneof(
 const plain = (answers: readonly SessionAnswer[]): unknown => JSON.parse(JSON.stringify(answers));
 
 describe('the lists of a session', () => {
-  it('of appends are encoded as by the generated code', () => {
-    fc.assert(
+  it('of appends are encoded as by the generated code', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.record({ correlationId: number, append: appendRequest })), (appends) => {
         const listed = appends.map(({ correlationId, append }) => {
           return { correlationId, request: AppendEventRequest.encode(append).finish() };
@@ -53,8 +53,8 @@ describe('the lists of a session', () => {
     );
   });
 
-  it('of answers are encoded and decoded as by the generated code', () => {
-    fc.assert(
+  it('of answers are encoded and decoded as by the generated code', async () => {
+    await fc.assert(
       fc.property(fc.array(answer, { minLength: 1 }), (answers) => {
         const bytes = encodeAnswers(answers);
         expect(plain(AppendSessionResponse.decode(bytes).answers)).toEqual(plain(answers));
@@ -65,8 +65,8 @@ describe('the lists of a session', () => {
     );
   });
 
-  it('are told apart from a single answer, of servers with and without lists', () => {
-    fc.assert(
+  it('are told apart from a single answer, of servers with and without lists', async () => {
+    await fc.assert(
       fc.property(singleAnswer, fc.boolean(), (single, acceptsLists) => {
         const bytes = AppendSessionResponse.encode({ ...single, answers: [], acceptsLists }).finish();
         const decoded = decodeAnswers(Buffer.from(bytes));

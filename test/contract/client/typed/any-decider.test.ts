@@ -1,7 +1,7 @@
 // Whatever a state consists of, and whoever changes it, every result equals a plain fold.
 import { inspect } from 'node:util';
 import { runInNewContext, runInThisContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import type { CommandHandlerOptions, Decider } from '../../../../src/client/index.ts';
 import { startTestStore } from '../../../../src/testing/index.ts';
@@ -86,7 +86,7 @@ let streams = 0;
 
 it('gives a random decider and its caller the plain fold, with and without cache and snapshots', async () => {
   const step = fc.record({ amounts: fc.array(fc.nat(4), { maxLength: 3 }), by: fc.nat(OPTIONS.length - 1) });
-  const property = fc.asyncProperty(shapes, fc.array(step, { minLength: 4, maxLength: 6 }), async (shape, steps) => {
+  const property = fc.property(shapes, fc.array(step, { minLength: 4, maxLength: 6 }), async (shape, steps) => {
     const streamId = `s${(streams += 1)}`;
     const plain = deciderOf({ ...shape, isConstant: false });
     const decider = deciderOf(shape);

@@ -1,5 +1,5 @@
 // Cached states and snapshots: which calls they save, their bounds, and what removals do to them.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { CommandHandler, CommandHandlerOptions, GraveyarClient } from '../../../../src/client/index.ts';
 import { systemClock } from '../../../../src/lib/clock.ts';
@@ -362,7 +362,7 @@ it('give the results of a plain list, among other writers, deletions, restarts a
   });
   const options = { cache: { streamsMax: 1 }, snapshots: { name: 'n', version: 1, every: 2 } };
   let streams = 0;
-  const property = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 25 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 10, maxLength: 25 }), async (steps) => {
     const streamId = `s${(streams += 1)}`;
     const handlers = new Map<number, ReturnType<typeof handler>>();
     const [list, applied] = [[] as number[], new Set<string | null>()];

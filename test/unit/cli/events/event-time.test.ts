@@ -1,11 +1,11 @@
 // The text of event times.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { eventTimeOf, formatEventTime } from '../../../../src/cli/events/event-time.ts';
 import { parseEventTime } from '../../../../src/lib/text/parse-time.ts';
 
-it('round-trips to the microsecond', () => {
-  fc.assert(
+it('round-trips to the microsecond', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 7_258_118_400_000_000 }), (micros) => {
       expect(parseEventTime(formatEventTime(micros))).toBe(micros);
     }),

@@ -1,5 +1,5 @@
 // The SDK encodes appends by hand. The result must match the generated code for all fields.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { encodeAppend } from '../../../../src/client/append/encode-append.ts';
 import { AppendEventRequest } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
@@ -38,8 +38,8 @@ const expectedVersion = fc.constantFrom(
 
 const time = fc.option(fc.maxSafeNat(), { nil: undefined });
 
-it('writes the same bytes as the generated code', () => {
-  fc.assert(
+it('writes the same bytes as the generated code', async () => {
+  await fc.assert(
     fc.property(text, fc.array(event, { maxLength: 4 }), expectedVersion, time, (streamId, events, expected, at) => {
       const message = { streamId, events, expectedVersion: expected, createdAt: at };
       const encoded = encodeAppend(message);

@@ -1,6 +1,6 @@
 // Compares the hand-written decoding of recorded events with the generated code, and tests the
 // result for callers.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RecordedEvent, decodeEvents } from '../../../../src/client/read/recorded-event.ts';
 import { decodeSubscriptionMessage } from '../../../../src/client/read/subscription-requests.ts';
@@ -33,8 +33,8 @@ const plain = (event: { data: Uint8Array; metadata: Uint8Array }): object => ({
 const PREFIX_BYTES = 5;
 
 describe('recorded events', () => {
-  it('are decoded like by the generated code', () => {
-    fc.assert(
+  it('are decoded like by the generated code', async () => {
+    await fc.assert(
       fc.property(fc.array(recorded, { maxLength: 5 }), (events) => {
         const wire = ReadResponse.encode({ events }).finish();
         expect(decodeEvents(wire).map(plain)).toEqual(ReadResponse.decode(wire).events.map(plain));

@@ -1,5 +1,5 @@
 // Which messages may reach the Raft core.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { INDEX_MAX, refuseMessage, TERM_JUMP_MAX, TERM_MAX } from '../../../../src/cluster/checks/message-check.ts';
 import type { ReceivingMember, RefusalKind } from '../../../../src/cluster/checks/message-check.ts';
@@ -103,7 +103,7 @@ describe('an invalid message', () => {
     expect(kindOf(probe(INDEX_MAX + 1))).toBe('index');
   });
 
-  it('is rejected with a reason, whatever its fields contain', () => {
+  it('is rejected with a reason, whatever its fields contain', async () => {
     const number = fc.oneof(
       fc.constantFrom(0, 1, 2, 5, 100, 101, -1, NaN, 0.5, Infinity),
       fc.double(),
@@ -127,7 +127,7 @@ describe('an invalid message', () => {
         { maxLength: 3 },
       ),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(any, fc.constantFrom(MEMBER, LEADER), (one, member) => {
         const refusal = refuseMessage(one, 2, member);
         const numbers = [one.term, one.logTerm, one.index, one.commit, one.rejectHint];

@@ -1,5 +1,5 @@
 // Which snapshots are accepted. The Raft core can restore every configuration that passes.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkSnapshot, confStateProblem } from '../../../../src/cluster/checks/snapshot-check.ts';
 import { NO_SECRETS } from '../../../../src/cluster/membership/cluster-secrets.ts';
@@ -76,7 +76,7 @@ describe('a snapshot', () => {
 });
 
 describe('a configuration', () => {
-  it('passes exactly if the Raft core can restore it', () => {
+  it('passes exactly if the Raft core can restore it', async () => {
     const ids = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 3 });
     const any = fc.record<ConfState>({
       voters: ids,
@@ -87,7 +87,7 @@ describe('a configuration', () => {
     });
     const defaults = { lastIndex: 1, inflightMsgsMax: 8, inflightBytesMax: 100 };
     let passed = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(any, (confState) => {
         const problem = confStateProblem(confState);
         if (problem === null) {

@@ -1,6 +1,6 @@
 // Raft messages on the wire: compares the hand-written codec with the generated one, and tests what
 // it rejects.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { MessageType } from '../../../../src/raft/messages.ts';
 import type { Entry, Message } from '../../../../src/raft/messages.ts';
@@ -92,16 +92,16 @@ function sample(changes: Partial<Message> = {}): Message {
 }
 
 describe('the codec of Raft messages', () => {
-  it('round-trips every message', () => {
-    fc.assert(
+  it('round-trips every message', async () => {
+    await fc.assert(
       fc.property(fc.array(message, { maxLength: 4 }), (messages) => {
         expect(plain(readMessages(encode(messages)))).toEqual(plain(messages));
       }),
     );
   });
 
-  it('reads the output of the generated code, and the reverse', () => {
-    fc.assert(
+  it('reads the output of the generated code, and the reverse', async () => {
+    await fc.assert(
       fc.property(fc.array(message, { minLength: 1, maxLength: 3 }), (messages) => {
         const decoded = RaftMessages.decode(encode(messages));
         expect(plain(decoded.messages.map((each) => ({ ...each, snapshot: each.snapshot ?? null })))).toEqual(
@@ -124,7 +124,7 @@ describe('the codec of Raft messages', () => {
     expect(plain(readMessages(later))).toEqual(plain([sample()]));
   });
 
-  it('rejects truncated and invalid messages, and has no other failure', () => {
+  it('rejects truncated and invalid messages, and has no other failure', async () => {
     const whole = encode([sample(), sample({ context: Uint8Array.of(9, 9) })]);
     let refused = 0;
     for (let length = 1; length < whole.length; length++) {
@@ -136,7 +136,7 @@ describe('the codec of Raft messages', () => {
       }
     }
     expect(refused).toBeGreaterThan(whole.length / 2);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(), fc.nat({ max: 255 }), (noise, place, byte) => {
         const mutated = Buffer.from(whole);
         mutated[place % mutated.length] = byte;

@@ -1,6 +1,6 @@
 // Filters: what each kind matches, and which ones are rejected.
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compileFilter, matchesFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import { StoreError } from '../../../../src/domain/errors.ts';
@@ -34,8 +34,8 @@ function failure(filter: Filter, field?: string): StoreError {
 }
 
 describe('prefix filters', () => {
-  it('match texts that begin with the same UTF-8 bytes', () => {
-    fc.assert(
+  it('match texts that begin with the same UTF-8 bytes', async () => {
+    await fc.assert(
       fc.property(anyText, anyText, fc.boolean(), (prefix, rest, glued) => {
         const whole = glued ? prefix + rest : rest;
         const byStream = compileFilter({ kind: 'stream-prefix', prefix });
@@ -67,10 +67,10 @@ describe('regular expressions', () => {
     }
   });
 
-  it('agree with JavaScript on simple patterns', () => {
+  it('agree with JavaScript on simple patterns', async () => {
     const atom = fc.constantFrom('a', 'b', '.', '[ab]', '[^a]', '(a|b)', '(ab)*');
     const patterns = fc.array(fc.tuple(atom, fc.constantFrom('', '*', '?', '{2}')), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         patterns,
         fc.array(fc.string({ unit: fc.constantFrom('a', 'b', 'c'), maxLength: 8 })),
@@ -84,11 +84,11 @@ describe('regular expressions', () => {
     );
   });
 
-  it('exclude texts with a look-ahead at the start, like JavaScript', () => {
+  it('exclude texts with a look-ahead at the start, like JavaScript', async () => {
     const rejected = fc.constantFrom('a', 'a$|b$', '(a|b)c$', '\\$.+$', '[)|]', 'ab|', '');
     const rest = fc.constantFrom('', '.*', '.+$', 'a', '(a|b)', '[^|]b', 'b$');
     const inputs = fc.array(fc.string({ unit: fc.constantFrom('a', 'b', 'c', '$', '|', ')'), maxLength: 4 }));
-    fc.assert(
+    await fc.assert(
       fc.property(rejected, rest, inputs, (one, other, texts) => {
         const pattern = `^(?!${one})${other}`;
         const filter = compileFilter({ kind: 'stream-regex', pattern });
@@ -157,7 +157,7 @@ describe('regular expressions', () => {
     expect(matchesFilter(filter, event('a'.repeat(1000) + 'b'))).toBe(false);
   });
 
-  it('have a size estimate that is never far below their compiled size', () => {
+  it('have a size estimate that is never far below their compiled size', async () => {
     const atom = fc.constantFrom('a', '.', '[a-f]', '\\d', '\\pL', '\\.', '(?:xy)', '\\Qa)b\\E', '[]a]', '[[:digit:]]');
     const tree: fc.Arbitrary<string> = fc.letrec<{ node: string }>((tie) => ({
       node: fc.oneof(
@@ -168,7 +168,7 @@ describe('regular expressions', () => {
         fc.tuple(tie('node'), fc.constantFrom('?', '*', '{3}', '{2,5}', '{4,}')).map(([a, r]) => `(${a})${r}`),
       ),
     })).node;
-    fc.assert(
+    await fc.assert(
       fc.property(tree, (pattern) => {
         if (Buffer.byteLength(pattern) > limits.regexBytes) return;
         let compiled: CompiledFilter;
@@ -206,8 +206,8 @@ describe('keys of filters', () => {
 });
 
 describe('BoundedMemo', () => {
-  it('returns the results of the function, keeps recent ones, and holds at most twice its capacity', () => {
-    fc.assert(
+  it('returns the results of the function, keeps recent ones, and holds at most twice its capacity', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 5 }), fc.array(fc.integer({ min: 0, max: 12 })), (capacity, keys) => {
         let computed = 0;
         const memo = new BoundedMemo<number, number>(capacity, (key) => {

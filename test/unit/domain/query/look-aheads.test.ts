@@ -1,5 +1,5 @@
 // The look-aheads of KurrentDB's filters match what they match in JavaScript, within the limits.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { hasMoreLookAheads } from '../../../../src/domain/query/look-aheads.ts';
 import { compilePattern } from '../../../../src/domain/query/pattern.ts';
@@ -14,7 +14,7 @@ function lookAheads(signs: string[], minLength = 0): fc.Arbitrary<string> {
   return fc.array(one, { minLength, maxLength: 3 }).map((all) => all.join(''));
 }
 
-it('any leading look-aheads, and "does not contain", match like JavaScript', () => {
+it('any leading look-aheads, and "does not contain", match like JavaScript', async () => {
   const loop = fc
     .tuple(fc.constantFrom('(', '(?:'), lookAheads(['!'], 1), fc.constantFrom('.)*$', '.)+$', '.)*?$'))
     .map((parts) => parts.join(''));
@@ -27,7 +27,7 @@ it('any leading look-aheads, and "does not contain", match like JavaScript', () 
     const [own, reference] = [compilePattern(text, 'filter', true), new RegExp(text, 'u')];
     expect(inputs.filter((input) => own.test(input) !== reference.test(input))).toEqual([]);
   });
-  fc.assert(agrees, { numRuns: runs(500) });
+  await fc.assert(agrees, { numRuns: runs(500) });
 });
 
 it.each([

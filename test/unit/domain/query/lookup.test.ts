@@ -1,5 +1,5 @@
 // What is asked of an index, and what is put into it, must include every match.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FieldValues } from '../../../../src/domain/query/field-value.ts';
 import { NO_CHOICES } from '../../../../src/domain/query/index-definition.ts';
@@ -40,7 +40,7 @@ function objects(): fc.Arbitrary<string> {
   return object;
 }
 
-it('the scanner finds every value that a search matches', () => {
+it('the scanner finds every value that a search matches', async () => {
   const property = fc.property(fc.constantFrom('', '\uFEFF'), objects(), (mark, text) => {
     const bytes = Buffer.from(mark + text);
     for (const path of ['a', 'a.é', 'a.é.a', '.a']) {
@@ -55,10 +55,10 @@ it('the scanner finds every value that a search matches', () => {
       );
     }
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
-it('a search matches exactly the values that a parser finds, also in damaged documents', () => {
+it('a search matches exactly the values that a parser finds, also in damaged documents', async () => {
   const damage = fc.option(fc.tuple(fc.nat(40), fc.nat(1), fc.constantFrom('', ' ', ...'[]{},:"\\7'.split(''))), {
     freq: 2,
   });
@@ -73,7 +73,7 @@ it('a search matches exactly the values that a parser finds, also in damaged doc
       expect(fields.passed(bytes, (one) => Number(is(one)), is)).toBe(Number(hasFieldValue(parsed, paths, is, is)));
     }
   });
-  fc.assert(property, { numRuns: runs(10_000) });
+  await fc.assert(property, { numRuns: runs(10_000) });
 });
 
 it.each(['a,b', '$.a', 'a[0]', 'a[*].b'])('an index of %s needs quotes', (path) => {

@@ -1,7 +1,7 @@
 // Queries: an item matches one of its types and all of its tags; a query matches one of its items.
 // Equal queries have the same canonical form.
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CompiledQuery } from '../../../../src/domain/query/compiled-query.ts';
 import { canonicalQuery } from '../../../../src/domain/query/query.ts';
 import type { Query, QueryItem } from '../../../../src/domain/query/query.ts';
@@ -24,8 +24,8 @@ function naive(items: readonly QueryItem[], facts: { type: string; tags: readonl
 }
 
 describe('a compiled query', () => {
-  it('combines types with OR, tags with AND, and items with OR', () => {
-    fc.assert(
+  it('combines types with OR, tags with AND, and items with OR', async () => {
+    await fc.assert(
       fc.property(query, event, (q, e) => {
         expect(new CompiledQuery(q).test(e)).toBe(naive(q.items, e));
       }),
@@ -70,8 +70,8 @@ describe('canonicalQuery', () => {
     expect(new Set(distinct.map(textOf)).size).toBe(distinct.length);
   });
 
-  it('does not depend on the order, and matches the same events', () => {
-    fc.assert(
+  it('does not depend on the order, and matches the same events', async () => {
+    await fc.assert(
       fc.property(query, query, event, (a, b, e) => {
         const shuffled = {
           items: a.items.toReversed().map((i) => ({ types: i.types.toReversed(), tags: i.tags.toReversed() })),

@@ -1,5 +1,5 @@
 // What the conditions on text and metadata match.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FieldValues } from '../../../../src/domain/query/field-value.ts';
 import { TextFinder } from '../../../../src/domain/query/text-finder.ts';
@@ -38,7 +38,7 @@ it.each<[string, string | Buffer, boolean]>([
   expect(finds(text, content)).toBe(expected);
 });
 
-it('finds a text however JSON escapes it, and wherever it pauses', () => {
+it('finds a text however JSON escapes it, and wherever it pauses', async () => {
   const letter = fc.oneof(
     fc.constantFrom('a', 'A', 'b'),
     fc.constantFrom('a', 'ü', 'Ü', '/', '\\', '"', '\n', 'n', '文', '😀'),
@@ -56,7 +56,7 @@ it('finds a text however JSON escapes it, and wherever it pauses', () => {
     const readings = [stored, JSON.parse(`"${stored}"`) as string];
     return finds(text, stored, bytes + 1) === readings.some((one) => one.toLowerCase().includes(text.toLowerCase()));
   });
-  fc.assert(property, { numRuns: runs(2000) });
+  await fc.assert(property, { numRuns: runs(2000) });
 });
 
 function has(document: string, keys: readonly string[], value: string): boolean {

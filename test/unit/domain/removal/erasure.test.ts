@@ -1,5 +1,5 @@
 // The encoding of erasures, and the normal form of their ranges.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkErasure, resolveErasure } from '../../../../src/domain/removal/decide-erasure.ts';
 import type { DecisionView } from '../../../../src/domain/decision-view.ts';
@@ -19,8 +19,8 @@ function revisions(ranges: readonly RevisionRange[]): number[] {
 }
 
 describe('ranges of an erasure', () => {
-  it('merge to the same revisions, ascending and with gaps between them', () => {
-    fc.assert(
+  it('merge to the same revisions, ascending and with gaps between them', async () => {
+    await fc.assert(
       fc.property(fc.array(range), (ranges) => {
         const merged = mergeRanges(ranges);
         expect(revisions(merged)).toEqual(revisions(ranges));

@@ -1,6 +1,6 @@
 // Data that waits in a stream takes memory in proportion to its bytes, however it was cut.
 import { Readable } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BLOCK_BYTES, pushCompactly } from '../../../../src/grpc/grpc-js/unread-data.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
@@ -48,7 +48,7 @@ it.each([[[1]], [[1, BLOCK_BYTES / 2]], [[BLOCK_BYTES / 2 - 1]]])(
 it('delivers all bytes in order without further pushes, whenever the stream is resumed', async () => {
   const step = fc.oneof(fc.constantFrom('resume', 'wait'), fc.constantFrom(1, 5, 5_000, 9_000, 20_000));
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 40, size: 'max' }), async (steps) => {
       const { stream, chunks } = pausedStream();
       const sent: Buffer[] = [];
       for (const [at, one] of steps.entries()) {

@@ -1,5 +1,5 @@
 // The copier of events against the generated decoders.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { EventMessages } from '../../../../src/grpc/kurrent/read/event-messages.ts';
@@ -68,8 +68,8 @@ function linkTo(event: RecordedEvent, streamId: string): RecordedEvent {
   return { ...event, streamId, revision, type: '$>', contentType: '', data, metadata };
 }
 
-it('the generated decoders read a copied event, its link in a view, and its retries', () => {
-  fc.assert(
+it('the generated decoders read a copied event, its link in a view, and its retries', async () => {
+  await fc.assert(
     fc.property(events, forms, fc.option(fc.nat(300), { nil: undefined }), (event, form, retries) => {
       const place = { ...event, streamIdLength: Buffer.byteLength(event.streamId) };
       const wire = Buffer.alloc(3 + eventLength(event, place));

@@ -1,5 +1,5 @@
 // The values of the compatible protocol: ids, positions, times, stream names and versions.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { describeVersion } from '../../../../src/domain/expected-version.ts';
 import { readExpectedVersion, versionNumber } from '../../../../src/grpc/kurrent/values/expected-version.ts';
@@ -16,8 +16,8 @@ describe('values of the compatible protocol', () => {
     expect(readUuid({ value: { $case: 'string', string: id.replaceAll('-', '') } }, 'id')).toBe(id);
   });
 
-  it('keep ids in both forms', () => {
-    fc.assert(
+  it('keep ids in both forms', async () => {
+    await fc.assert(
       fc.property(fc.uuid(), (id) => {
         expect(readUuid(writeUuid(id), 'id')).toBe(id);
         expect(readUuid({ value: { $case: 'string', string: id } }, 'id')).toBe(id);
@@ -35,7 +35,7 @@ describe('values of the compatible protocol', () => {
     expect(wirePosition(twice(positions.write(0)))).toEqual({ commitPosition: 1n, preparePosition: 1n });
     expect(await positions.first(readPosition({ commitPosition: 0n, preparePosition: 0n }), 'after')).toBe(0);
     const back = (own: number) => positions.first(readPosition(wirePosition(twice(positions.write(own)))), 'at');
-    await fc.assert(fc.asyncProperty(fc.maxSafeNat(), async (own) => (await back(own)) === own));
+    await fc.assert(fc.property(fc.maxSafeNat(), async (own) => (await back(own)) === own));
   });
 
   it('never give a position of a parent or a sibling to another event', () => {
@@ -57,8 +57,8 @@ describe('values of the compatible protocol', () => {
     expect([ticks(0), ticks(1), ticks(1_700_000_000_123_456)]).toEqual(['0', '10', '17000000001234560']);
   });
 
-  it('keep stream names, which are UTF-8', () => {
-    fc.assert(fc.property(anyText, (name) => readStreamName(writeStreamName(name)) === name));
+  it('keep stream names, which are UTF-8', async () => {
+    await fc.assert(fc.property(anyText, (name) => readStreamName(writeStreamName(name)) === name));
     expect(() => readStreamName({ streamName: Buffer.from([0xff]) })).toThrow('UTF-8');
     expect(() => readStreamName(undefined)).toThrow('must be set');
   });

@@ -1,5 +1,5 @@
 // Deliveries are encoded by hand: the generated code must read the same, and so must the SDK.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeDeliveries } from '../../../../src/client/consumer-groups/delivery.ts';
 import type { Settler } from '../../../../src/client/consumer-groups/delivery.ts';
@@ -36,8 +36,8 @@ const dispatched = fc.record({
 });
 
 describe('deliveries', () => {
-  it('are the same for the generated code and for the SDK', () => {
-    fc.assert(
+  it('are the same for the generated code and for the SDK', async () => {
+    await fc.assert(
       fc.property(fc.array(dispatched, { minLength: 1, maxLength: 5 }), (list) => {
         const now = 1000;
         const parts = list.map((one) => ({

@@ -1,5 +1,5 @@
 // Compares the linked queue with an array.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LinkedQueue } from '../../../../src/lib/collections/linked-queue.ts';
 import type { QueueItem } from '../../../../src/lib/collections/linked-queue.ts';
@@ -16,9 +16,9 @@ class Item implements QueueItem<Item> {
 }
 
 describe('a linked queue', () => {
-  it('behaves like an array, and counts its items', () => {
+  it('behaves like an array, and counts its items', async () => {
     const step = fc.record({ kind: fc.constantFrom('push', 'putBack', 'shift', 'remove'), n: fc.nat(20) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const queue = new LinkedQueue<Item>();
         const model: Item[] = [];

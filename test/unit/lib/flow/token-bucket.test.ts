@@ -1,5 +1,5 @@
 // A rate is never exceeded for long, and a large request is possible.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { TokenBucket } from '../../../../src/lib/flow/token-bucket.ts';
 import { runs } from '../../../support/runs.ts';
@@ -28,7 +28,7 @@ it('lets a request through that is larger than the bucket, and makes the next on
   expect(bucket.wait(wait)).toBe(0);
 });
 
-it('never gives more than the rate, one second and one request, and its hint is never too short', () => {
+it('never gives more than the rate, one second and one request, and its hint is never too short', async () => {
   const steps = fc.array(fc.tuple(fc.nat(3_000), fc.integer({ min: 1, max: 50 })), { maxLength: 100 });
   const rounded: [number, number][] = [
     [0, 4],
@@ -37,7 +37,7 @@ it('never gives more than the rate, one second and one request, and its hint is 
     [2666, 43],
     [1185, 1],
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), steps, (rate, all) => {
       const bucket = new TokenBucket(rate, 0);
       let [now, taken] = [0, 0];

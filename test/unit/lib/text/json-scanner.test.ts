@@ -1,5 +1,5 @@
 // The scanner accepts exactly what JSON.parse accepts.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isJsonText, skipSpace, valueEnd } from '../../../../src/lib/text/json-scanner.ts';
 import { runs } from '../../../support/runs.ts';
@@ -18,14 +18,14 @@ function parses(text: string): boolean {
   }
 }
 
-it('agrees with JSON.parse on JSON with a small change', () => {
+it('agrees with JSON.parse on JSON with a small change', async () => {
   const piece = fc.constantFrom('', ...'{}[]",:\\ \n\t\u000101-+.eEué'.split(''), 'null', '\\u12');
   const changed = fc.tuple(fc.json(), fc.nat(), fc.nat(1), piece).map(([text, place, cut, added]) => {
     const at = place % (text.length + 1);
     return text.slice(0, at) + added + text.slice(at + cut);
   });
   const pieces = fc.array(piece, { maxLength: 7 }).map((all) => all.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(changed, pieces), (text) => scans(text) === parses(text) && isJsonText(text) === parses(text)),
     { numRuns: runs(10_000) },
   );

@@ -1,5 +1,5 @@
 // Texts that are remembered are never mistaken for other texts.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { readRepeatedText, REPEATED_BYTES_MAX } from '../../../../src/lib/text/repeated-text.ts';
 
@@ -8,9 +8,9 @@ const read = (text: string): string | null => {
   return readRepeatedText(bytes, 1, bytes.length - 1);
 };
 
-it('reads short ASCII text, the first time and again', () => {
+it('reads short ASCII text, the first time and again', async () => {
   const short = fc.string({ unit: 'binary-ascii', maxLength: REPEATED_BYTES_MAX });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(short), (texts) => {
       expect([...texts, ...texts].map(read)).toEqual([...texts, ...texts]);
     }),

@@ -16,7 +16,7 @@ function contentsOf({ certificate, key }: Issued): TlsContents {
 }
 
 function withKey({ privateKey }: { readonly privateKey: KeyObject }): Issued {
-  return renewAuthority({ ...good, key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString() }, period);
+  return renewAuthority({ ...good, key: privateKey.export({ type: 'pkcs8', format: 'pem' }) }, period);
 }
 
 const onCurve = (namedCurve: string): Issued => withKey(generateKeyPairSync('ec', { namedCurve }));

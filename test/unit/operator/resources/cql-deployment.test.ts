@@ -1,5 +1,5 @@
 // The Deployment of a cluster over a CQL database, as a server reads it.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { cqlDeployment, cqlTemplateHash } from '../../../../operator/resources/cql-deployment.ts';
 import { certificateHosts } from '../../../../operator/resources/security.ts';
@@ -19,7 +19,7 @@ const cql = {
   acceptUnsynced: true,
 } as const;
 
-it('has valid settings, mounts their files, and advertises a name in its certificate', () => {
+it('has valid settings, mounts their files, and advertises a name in its certificate', async () => {
   const property = fc.property(anyCluster, ({ spec }) => {
     const cluster = clusterWith({ ...spec, storage: { cql } });
     const { containers = [], volumes = [] } = cqlDeployment(cluster, cql).spec?.template.spec ?? {};
@@ -46,7 +46,7 @@ it('has valid settings, mounts their files, and advertises a name in its certifi
     expect(clientAddressOf(settings)).toBe('10-1-2-3.orders-peers.shop.svc:4000');
     expect(certificateHosts(cluster)).toContain('*.orders-peers.shop.svc');
   });
-  fc.assert(property, { numRuns: runs(50) });
+  await fc.assert(property, { numRuns: runs(50) });
 });
 
 it('lets config override a switch', () => {

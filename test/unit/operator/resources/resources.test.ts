@@ -1,5 +1,5 @@
 // The objects of a cluster: their selectors, names and owners, for every spec.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CLUSTER_NAME_MAX } from '../../../../operator/api/custom-resource-definition.ts';
 import { disruptionBudget } from '../../../../operator/resources/disruption-budget.ts';
@@ -70,8 +70,8 @@ describe('selectors', () => {
     });
   });
 
-  it('match no pod of another cluster or of another member', () => {
-    fc.assert(
+  it('match no pod of another cluster or of another member', async () => {
+    await fc.assert(
       fc.property(anyName, anyName, (one, other) => {
         fc.pre(one !== other);
         const mine = memberStatefulSet(clusterWith({}, one), memberName(one, 1)).spec?.selector.matchLabels;
@@ -165,8 +165,8 @@ describe('objects', () => {
     expect(memberServiceAccount(clusterWith()).automountServiceAccountToken).toBe(false);
   });
 
-  it('have member names that can be parsed', () => {
-    fc.assert(
+  it('have member names that can be parsed', async () => {
+    await fc.assert(
       fc.property(anyName, fc.integer({ min: 1, max: MEMBER_NUMBER_MAX }), (cluster, number) => {
         expect(memberNumber(cluster, memberName(cluster, number))).toBe(number);
       }),

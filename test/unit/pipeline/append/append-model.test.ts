@@ -1,6 +1,6 @@
 // Runs the pipeline with random interleavings of arrivals, loads, commits, lost races, applies and
 // aborts. Compares it with a naive model that decides everything in sequence.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Append, AppendCondition, ExpectedVersion } from '../../../../src/domain/append.ts';
 import { encodeGroup } from '../../../../src/record/group.ts';
@@ -131,7 +131,7 @@ function logOf(store: ControlledStore): string[] {
 describe('the pipeline', () => {
   it('decides concurrent appends without conditions in the order of their arrival', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.oneof(plainAsks, progressArbitrary), { maxLength: 40 }),
         fc.integer({ min: 1, max: 3 }),
         async (steps, groupsInFlightMax) => {
@@ -157,7 +157,7 @@ describe('the pipeline', () => {
   it('gives every append an answer that was right at one moment of the log, despite conditions and races', async () => {
     const raceArbitrary = fc.constantFrom('a', 'b').map((stream): Step => ({ kind: 'race', stream }));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(
           fc.oneof(
             { weight: 5, arbitrary: anyAsks },

@@ -1,5 +1,5 @@
 // Compares the in-flight state with a plain list of the appends in flight.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { DecidedAppend } from '../../../../src/domain/append.ts';
 import { InFlightState } from '../../../../src/pipeline/append/in-flight-state.ts';
@@ -25,8 +25,8 @@ const plan: fc.Arbitrary<Planned[]> = fc.array(
 );
 
 describe('the in-flight state', () => {
-  it('knows the heads, ids and positions of exactly the appends that are not dropped', () => {
-    fc.assert(
+  it('knows the heads, ids and positions of exactly the appends that are not dropped', async () => {
+    await fc.assert(
       fc.property(plan, (steps) => {
         const state = new InFlightState({ nextPosition: 100, lastCreatedAt: 7 });
         let list: DecidedAppend[] = [];

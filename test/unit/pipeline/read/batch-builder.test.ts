@@ -1,7 +1,7 @@
 // Batches that are assembled from stored bytes, with small size limits, decode to the requested
 // events.
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BatchBuilder, sharedBatches } from '../../../../src/pipeline/read/batch-builder.ts';
 import { extendRanges, selectRanges } from '../../../../src/pipeline/read/selection.ts';
 import { compileFilter, matchesFilter } from '../../../../src/domain/query/compiled-filter.ts';
@@ -69,8 +69,8 @@ function backwards(builder: BatchBuilder, appends: readonly StoredAppend[]): Eve
 }
 
 describe('BatchBuilder', () => {
-  it('returns every event once and in order, in batches within the limit unless one event is larger', () => {
-    fc.assert(
+  it('returns every event once and in order, in batches within the limit unless one event is larger', async () => {
+    await fc.assert(
       fc.property(sizes, fc.integer({ min: 1, max: 1500 }), fc.boolean(), (lists, bound, reversed) => {
         const appends = stored(lists);
         const batches = (reversed ? backwards : forwards)(new BatchBuilder(bound), appends);
@@ -139,7 +139,7 @@ describe('BatchBuilder', () => {
 });
 
 describe('selectRanges', () => {
-  it('returns the matching events in order, in the smallest number of ranges', () => {
+  it('returns the matching events in order, in the smallest number of ranges', async () => {
     const filters = [
       null,
       compileFilter({ kind: 'stream-prefix', prefix: 's-' }),
@@ -148,7 +148,7 @@ describe('selectRanges', () => {
       compileFilter({ kind: 'type-regex', pattern: '^b' }),
       compileFilter({ kind: 'query', query: { items: [{ types: ['ab', 'b'], tags: [] }] } }),
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...filters),
         fc.array(fc.constantFrom('a', 'ab', 'b', 'c'), { minLength: 1, maxLength: 12 }),

@@ -1,6 +1,6 @@
 // Reads, compared with a naive filter over all written events.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compileFilter, matchesFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import type { Filter } from '../../../../src/domain/query/filter.ts';
@@ -66,7 +66,7 @@ describe('reads, compared with a naive filter over the log', () => {
     await writeVaried(writer, 40);
     const reads = createReads(store);
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         direction,
         fc.oneof(
           fc.constant(null),
@@ -111,7 +111,7 @@ describe('reads, compared with a naive filter over the log', () => {
     await writeVaried(writer, 40);
     const reads = createReads(store);
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...streams), direction, place, limit, async (streamId, dir, asked, max) => {
+      fc.property(fc.constantFrom(...streams), direction, place, limit, async (streamId, dir, asked, max) => {
         const length = writer.log.filter((event) => event.streamId === streamId).length;
         const from = dir === 'forwards' && asked !== null ? Math.min(asked, length) : asked;
         const expected = naive(
@@ -137,7 +137,7 @@ describe('reads, compared with a naive filter over the log', () => {
   it('scans with any limit on batches, and up to a position', async () => {
     await writeVaried(writer, 30);
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.integer({ min: 1, max: 600 }),
         fc.nat(100),
         fc.option(fc.nat(100), { nil: null }),

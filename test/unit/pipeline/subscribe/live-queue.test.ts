@@ -1,7 +1,7 @@
 // The live queue returns exactly the queued events, whatever the batches. Its counters match its
 // contents, and it stays within its limits.
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BatchBuilder } from '../../../../src/pipeline/read/batch-builder.ts';
 import { LiveQueue } from '../../../../src/pipeline/subscribe/live-queue.ts';
 import type { EncodedGroup } from '../../../../src/record/group.ts';
@@ -28,13 +28,14 @@ function groups(shape: readonly (readonly number[])[]): readonly EncodedGroup[] 
 const all = (): number => 0;
 
 describe('LiveQueue', () => {
-  it('returns all queued events in order, whatever the size of batches, and counts its contents', () => {
+  it('returns all queued events in order, whatever the size of batches, and counts its contents', async () => {
     const shape = fc.array(fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 5 }), {
       minLength: 1,
       maxLength: 12,
     });
-    fc.assert(
-      fc.property(shape, fc.infiniteStream(fc.nat(3)), fc.integer({ min: 1, max: 900 }), (counts, choices, room) => {
+    const choice = fc.iterator(fc.nat(3), { minLength: Infinity });
+    await fc.assert(
+      fc.property(shape, choice, fc.integer({ min: 1, max: 900 }), (counts, choices, room) => {
         const queue = new LiveQueue({ appends: 8, bytes: 4000 });
         const taken: number[] = [];
         const given: number[] = [];

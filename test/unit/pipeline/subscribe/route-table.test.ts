@@ -1,6 +1,6 @@
 // Compares the route table with testing every event against every consumer's filter.
 import { describe, expect, it } from 'vitest';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compileFilter, matchesFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import type { EventFacts } from '../../../../src/domain/event.ts';
@@ -89,8 +89,8 @@ function wants(wanted: LiveRoute, append: StoredAppend, ordinal: number): boolea
 }
 
 describe('RouteTable', () => {
-  it('offers each consumer exactly the events that match its route, while consumers come and go', () => {
-    fc.assert(
+  it('offers each consumer exactly the events that match its route, while consumers come and go', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const table = new RouteTable();
         const attached: { wanted: LiveRoute; recorder: Recorder; expected: number[]; detach: () => void }[] = [];

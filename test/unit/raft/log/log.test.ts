@@ -1,6 +1,6 @@
 // Compares the log, which consists of storage and an unstable tail, with a plain array. Also tests
 // byte limits, and which entries are returned for applying.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { entriesSize, entrySize, limitSize } from '../../../../src/raft/log/entry-size.ts';
 import { RaftLog } from '../../../../src/raft/log/log.ts';
@@ -26,14 +26,14 @@ function persist(log: RaftLog, storage: MemoryStorage): void {
 }
 
 describe('RaftLog', () => {
-  it('reads like one array, whatever part is stable', () => {
+  it('reads like one array, whatever part is stable', async () => {
     const operation = fc.oneof(
       fc.record({ kind: fc.constant('append' as const), back: fc.nat(4), count: fc.integer({ min: 1, max: 4 }) }),
       fc.constant({ kind: 'persist' as const }),
       fc.constant({ kind: 'stable' as const }),
       fc.record({ kind: fc.constant('commit' as const), by: fc.nat(3) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
         const storage = new MemoryStorage();
         const log = new RaftLog(storage, Infinity);
@@ -67,9 +67,9 @@ describe('RaftLog', () => {
     );
   });
 
-  it('finds the last index where two logs may agree, like a loop over all entries', () => {
+  it('finds the last index where two logs may agree, like a loop over all entries', async () => {
     const terms = fc.array(fc.integer({ min: 1, max: 4 }), { maxLength: 12 }).map((list) => list.sort());
-    fc.assert(
+    await fc.assert(
       fc.property(terms, fc.nat(12), fc.nat(5), (list, at, term) => {
         const log = new RaftLog(storageWith(entriesOf(list, 1)), Infinity);
         const index = Math.min(at, list.length);

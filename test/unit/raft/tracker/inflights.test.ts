@@ -1,17 +1,17 @@
 // Compares the in-flight window with a plain list.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Inflights } from '../../../../src/raft/tracker/inflights.ts';
 
 describe('Inflights', () => {
-  it('behaves like a list of unacknowledged messages', () => {
+  it('behaves like a list of unacknowledged messages', async () => {
     const operation = fc.oneof(
       fc.record({ kind: fc.constant('add' as const), gap: fc.integer({ min: 1, max: 4 }), bytes: fc.nat(30) }),
       fc.record({ kind: fc.constant('free' as const), back: fc.nat(12) }),
       fc.record({ kind: fc.constant('reset' as const) }),
     );
     const run = fc.array(operation, { maxLength: 80 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 9 }),
         fc.constantFrom(Infinity, 40, 1),

@@ -1,5 +1,5 @@
 // A leader's view of a peer: its states, and the effect of outdated responses.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Inflights } from '../../../../src/raft/tracker/inflights.ts';
 import { Progress } from '../../../../src/raft/tracker/progress.ts';
@@ -79,9 +79,9 @@ describe('Progress', () => {
     expect(progress.canBumpCommit(9)).toBe(false);
   });
 
-  it('keeps match below next and never decreases match, whatever the order of messages', () => {
+  it('keeps match below next and never decreases match, whatever the order of messages', async () => {
     const operation = fc.record({ kind: fc.nat(6), a: fc.nat(12), b: fc.nat(12) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
         const progress = progressAt(0, 8);
         let match = 0;

@@ -1,5 +1,5 @@
 // Compares simple and joint majorities with their definitions.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   jointCommittedIndex,
@@ -25,8 +25,8 @@ function committedByDefinition(ids: readonly number[], acked: (id: number) => nu
 }
 
 describe('majority', () => {
-  it('commits the greatest index that more than half have acknowledged', () => {
-    fc.assert(
+  it('commits the greatest index that more than half have acknowledged', async () => {
+    await fc.assert(
       fc.property(config, acks, (ids, acked) => {
         const of = (id: number): number => acked[String(id)] ?? 0;
         expect(majorityCommittedIndex(ids, (id) => acked[String(id)])).toBe(committedByDefinition(ids, of));
@@ -34,8 +34,8 @@ describe('majority', () => {
     );
   });
 
-  it('is won with more than half of the votes, and lost once that is impossible', () => {
-    fc.assert(
+  it('is won with more than half of the votes, and lost once that is impossible', async () => {
+    await fc.assert(
       fc.property(config, votes, (ids, cast) => {
         const granted = ids.filter((id) => cast.get(id) === true).length;
         const missing = ids.filter((id) => !cast.has(id)).length;
@@ -48,8 +48,8 @@ describe('majority', () => {
 });
 
 describe('joint', () => {
-  it('commits the entries that both halves have committed, in either order', () => {
-    fc.assert(
+  it('commits the entries that both halves have committed, in either order', async () => {
+    await fc.assert(
       fc.property(config, config, acks, (incoming, outgoing, acked) => {
         const of = (id: number): number | undefined => acked[String(id)];
         const index = jointCommittedIndex({ incoming, outgoing }, of);
@@ -59,8 +59,8 @@ describe('joint', () => {
     );
   });
 
-  it('is won if both halves are won, lost if either is lost, else pending', () => {
-    fc.assert(
+  it('is won if both halves are won, lost if either is lost, else pending', async () => {
+    await fc.assert(
       fc.property(config, config, votes, (incoming, outgoing, cast) => {
         const halves = [majorityVoteResult(incoming, cast), majorityVoteResult(outgoing, cast)];
         const result = jointVoteResult({ incoming, outgoing }, cast);
@@ -70,8 +70,8 @@ describe('joint', () => {
     );
   });
 
-  it('never lets two disjoint sets of nodes decide', () => {
-    fc.assert(
+  it('never lets two disjoint sets of nodes decide', async () => {
+    await fc.assert(
       fc.property(
         config,
         config,

@@ -1,5 +1,5 @@
 // An erasure compacts every page that ever had its content on this member, and no other.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { joinGroup } from '../../../../src/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
@@ -103,11 +103,11 @@ it('shows a progress that reaches its total with the last compaction', async () 
   expect(twins.reclaimer.erasureProgress).toBeNull();
 });
 
-it('computes with ranges as with sets, and loses no position when it joins them', () => {
+it('computes with ranges as with sets, and loses no position when it joins them', async () => {
   const range = fc.tuple(fc.nat(60), fc.nat(5)).map(([from, more]) => [from, from + 1 + more] as const);
   const setOf = (ranges: PositionRanges) =>
     ranges.flatMap(([from, to]) => Array.from({ length: to - from }, (_, i) => from + i));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(range), fc.array(range), (some, others) => {
       const [a, b] = [covering(some, Infinity), covering(others, 3)];
       expect(new Set(setOf(a))).toEqual(new Set(setOf(some)));

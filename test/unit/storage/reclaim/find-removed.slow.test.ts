@@ -1,5 +1,5 @@
 // Passes that follow the stream index free what a full pass frees, and read little else.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { recordsIn } from '../../../../src/record/removed-records.ts';
@@ -50,7 +50,7 @@ async function nextPass({ reclaimedKeys: keys, clock }: Twins) {
 it('leaves no record that a full pass would reclaim, whenever the passes run', async () => {
   const step = fc.tuple(anyTwinStep, fc.constantFrom<PassKind>('changes', 'limits'), fc.boolean());
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 60, size: 'max' }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 10, maxLength: 60, size: 'max' }), async (steps) => {
       const twins = await Twins.open();
       const { reclaimer, reclaimed, plain, decider } = twins;
       for (const [one, kind, erases] of [...steps, [{ kind: 'reclaim' }, 'limits', true] as const]) {

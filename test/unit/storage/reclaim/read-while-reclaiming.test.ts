@@ -1,6 +1,6 @@
 // Reads during which the space of removed events is given back and erasures are carried out. The
 // result is the same as without it.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { answersOf, anyTwinStep, Twins } from '../../../support/store/state-twins.ts';
 import { runs } from '../../../support/runs.ts';
@@ -42,7 +42,7 @@ describe('a read during which a member reclaims', () => {
 
   it('gets the same answer, whenever that happens', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(anyTwinStep, { minLength: 5, maxLength: 40 }),
         fc.nat({ max: 300 }),
         async (steps, moment) => {

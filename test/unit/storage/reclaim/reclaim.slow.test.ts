@@ -1,6 +1,6 @@
 // Reclaiming: random histories of a state with and without it. Reads, decisions and the offline
 // check must not notice it, except for the space.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
@@ -56,7 +56,7 @@ describe('pages that are merged during a read', () => {
 describe('reclaiming', () => {
   it('changes no answer, whatever was removed and erased, and leaves a sound state', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(anyTwinStep, { minLength: 3, maxLength: 30 }), async (steps) => {
+      fc.property(fc.array(anyTwinStep, { minLength: 3, maxLength: 30 }), async (steps) => {
         const twins = await Twins.open();
         for (const one of [...steps, { kind: 'reclaim' } as const]) {
           await twins.play(one);
@@ -78,7 +78,7 @@ describe('reclaiming', () => {
 
   it('continues after a crash at any moment', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(anyTwinStep, { minLength: 10, maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(anyTwinStep, { minLength: 10, maxLength: 40 }), async (steps) => {
         const twins = await Twins.open();
         for (const one of steps) if (one.kind !== 'reclaim') await twins.play(one);
         const before = twins.reclaimedKeys.writes.length;

@@ -1,6 +1,6 @@
 // A member that is behind gets the rest of the store from one that has reclaimed space. It keeps
 // its own old records, so the later ones may leave gaps in streams.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
@@ -50,7 +50,7 @@ async function install({ twins, state }: Behind): Promise<void> {
 
 describe('a member that was behind', () => {
   it('answers like the others after a snapshot of a member that has reclaimed', async () => {
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.array(anyTwinStep, { minLength: 3, maxLength: 30 }),
       fc.nat({ max: 30 }),
       async (steps, count) => {

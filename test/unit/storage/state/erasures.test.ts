@@ -1,5 +1,5 @@
 // Erased events: what reads show of them from the moment their erasure is applied.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../../src/domain/removal/erasure.ts';
 import { mergeRanges } from '../../../../src/domain/removal/erasure.ts';
@@ -45,8 +45,8 @@ describe('sets of erased revisions', () => {
     .map(([from, more]) => [from, from + more] as const);
   const anyErasure = fc.tuple(fc.constantFrom('a', 'b'), fc.array(anyRange, { minLength: 1, maxLength: 5 }));
 
-  it('have exactly the revisions that were added, in merged ranges', () => {
-    fc.assert(
+  it('have exactly the revisions that were added, in merged ranges', async () => {
+    await fc.assert(
       fc.property(fc.array(anyErasure), fc.array(anyErasure), (first, second) => {
         const [erased, more] = [new ErasedRevisions(), new ErasedRevisions()];
         for (const [streamId, ranges] of first) erased.add(streamId, mergeRanges(ranges));
@@ -78,8 +78,8 @@ describe('sets of erased revisions', () => {
 });
 
 describe('erased events', () => {
-  it('lose their content and keep the rest, whatever they held', () => {
-    fc.assert(
+  it('lose their content and keep the rest, whatever they held', async () => {
+    await fc.assert(
       fc.property(fc.array(anyEvent, { minLength: 1, maxLength: 6 }), fc.nat(), (events, chosen) => {
         const decider = new Decider();
         const group = encodeGroup([decider.decide({ streamId: 'a', createdAt: 7, events })]);

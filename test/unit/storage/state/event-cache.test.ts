@@ -1,5 +1,5 @@
 // What the cache of events takes, what it keeps, and what reads still ask of the engine.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
 import { KiB, MiB } from '../../../../src/lib/sizes.ts';
@@ -152,12 +152,12 @@ it('the ring frees its oldest segments at once, and keeps the others', () => {
   expect([4, 14, 24].map((offset) => ring.get(offset)?.[0])).toEqual([undefined, 2, 3]);
 });
 
-it('the ring never returns other bytes, however it grows and shrinks', () => {
+it('the ring never returns other bytes, however it grows and shrinks', async () => {
   const step = fc.record({
     bytes: fc.option(fc.nat(100), { freq: 2 }),
     lengths: fc.array(fc.integer({ min: 1, max: 16 })),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const ring = new Ring(20);
       const added = new Map<number, Buffer>();

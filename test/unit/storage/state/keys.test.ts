@@ -1,5 +1,5 @@
 // Keys sort in the order of their parts, round-trip, and have separate ranges for each kind.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   erasureKey,
@@ -50,8 +50,8 @@ const text = fc.string({
 const near = fc.oneof(fc.nat(3), anyNumber);
 
 describe('keys', () => {
-  it('sort by their numbers, and round-trip', () => {
-    fc.assert(
+  it('sort by their numbers, and round-trip', async () => {
+    await fc.assert(
       fc.property(fc.tuple(near, near), fc.tuple(near, near), (a, b) => {
         expect(compareKeys(pageKey(a[0]), pageKey(b[0]))).toBe(sign(a[0] - b[0]));
         expect(compareKeys(largeRecordKey(a[0]), largeRecordKey(b[0]))).toBe(sign(a[0] - b[0]));
@@ -62,9 +62,9 @@ describe('keys', () => {
     );
   });
 
-  it('sort by text, then number, whatever the text', () => {
+  it('sort by text, then number, whatever the text', async () => {
     for (const [kind, make] of Object.entries({ type: typeKey, tag: textTagKey, erasure: erasureKey })) {
-      fc.assert(
+      await fc.assert(
         fc.property(fc.tuple(text, near), fc.tuple(text, near), (a, b) => {
           expect(compareKeys(make(...a), make(...b)), kind).toBe(compareParts(a, b));
           expect([readTextKey(make(...a)), positionOfKey(make(...a))]).toEqual(a);
@@ -73,8 +73,8 @@ describe('keys', () => {
     }
   });
 
-  it('separate the positions of different texts', () => {
-    fc.assert(
+  it('separate the positions of different texts', async () => {
+    await fc.assert(
       fc.property(text, fc.tuple(text, near), (own, [other, position]) => {
         const key = typeKey(other, position);
         const within =
@@ -84,8 +84,8 @@ describe('keys', () => {
     );
   });
 
-  it('sort by the bytes of stream ids', () => {
-    fc.assert(
+  it('sort by the bytes of stream ids', async () => {
+    await fc.assert(
       fc.property(text, text, (a, b) => {
         expect(compareKeys(streamHeadKey(a), streamHeadKey(b))).toBe(compareText(a, b));
         expect(readStreamHeadKey(streamHeadKey(a))).toBe(a);
@@ -97,10 +97,10 @@ describe('keys', () => {
     );
   });
 
-  it('sort by level, run and bucket', () => {
+  it('sort by level, run and bucket', async () => {
     const level = fc.integer({ min: 0, max: 5 });
     const bucket = fc.nat({ max: 2 ** 31 - 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.tuple(level, near, bucket), fc.tuple(level, near, bucket), (a, b) => {
         const order = a.map((part, i) => Math.sign(part - (b[i] ?? 0))).find((sign) => sign !== 0) ?? 0;
         expect(compareKeys(eventIdBucketKey(...a), eventIdBucketKey(...b))).toBe(order);

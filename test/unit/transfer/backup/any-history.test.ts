@@ -1,6 +1,6 @@
 // Processes append, merge, erase and prune at once, with outdated listings, and end at any moment.
 // Every moment that the archive then offers answers as the store did.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { recordSource } from '../../../../src/ports/record-source.ts';
 import type { RecordSource } from '../../../../src/ports/record-source.ts';
@@ -66,7 +66,7 @@ async function expectOffered(archive: Archive, twins: Twins, ends: readonly numb
 }
 
 it('offers only moments that are right, and loses none that it must keep', async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(anyRound, { maxLength: 7, size: 'max' }),
     fc.boolean(),
     fc.nat(),

@@ -1,5 +1,5 @@
 // A salvage makes a sound store with every event that a damaged archive still has.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
@@ -85,40 +85,36 @@ it('keeps revisions if asked, with erased events in the place of lost ones', asy
 
 it.each([false, true])('keeps every visible event outside the lost files; with its revision: %s', async (keeps) => {
   const steps = fc.array(anyTwinStep, { maxLength: 30, size: 'max' });
-  const property = fc.asyncProperty(
-    steps,
-    fc.array(fc.nat(), { minLength: 1, maxLength: 3 }),
-    async (played, losses) => {
-      const twins = await Twins.open();
-      for (const step of played) await twins.play(step);
-      const original = await openState(twins.reclaimedKeys);
-      const archive = await archived(new Map(), new History());
-      await appendRecords(
-        archive,
-        { end: original.appliedEnd, records: (from) => original.records(from, 'forwards') },
-        { fileBytes: 1 },
-      );
-      const { files } = archive;
-      fc.pre(files.length > losses.length);
-      for (const loss of losses) archive.setAside(files[loss % files.length]?.name ?? '');
-      const isLost = ({ position }: RecordedEvent): boolean =>
-        archive.missing.some(({ from, to }) => from <= position && position < to);
-      const lostStreams = new Set(twins.decider.log.filter(isLost).map(({ streamId }) => streamId));
-      // The revisions that a stream has skipped are known only from its metadata.
-      fc.pre(!keeps || !played.some((step) => step.kind === 'jump' && lostStreams.has(`$$${step.name}`)));
-      const { state, keyValue } = await restoreInMemory(archive, null, keeps ? keepingRevisions : salvageStore);
-      expect((await checkState(keyValue)).problems).toEqual([]);
-      new Continuity('a later backup').check((await Array.fromAsync(state.records(0, 'forwards'))).flat());
-      const content = ({ id, data, createdAt, erased, revision }: RecordedEvent): unknown =>
-        lostStreams.has('$erasures') ? [id, createdAt] : [id, createdAt, data.length, erased, keeps && revision];
-      for (const name of ['a', 'b', 'c', 'd'].filter((one) => !lostStreams.has(`$$${one}`))) {
-        const expected = (await eventsOf(original, name)).filter((event) => !isLost(event)).map(content);
-        const found = (await eventsOf(state, name)).filter(({ type }) => type !== '$missing').map(content);
-        // A lost event no longer pushes older ones beyond a maximum count or age.
-        const isExact = !lostStreams.has(name) && state.tail().lastCreatedAt === original.tail().lastCreatedAt;
-        expect(isExact ? found : found.slice(found.length - expected.length)).toEqual(expected);
-      }
-    },
-  );
+  const property = fc.property(steps, fc.array(fc.nat(), { minLength: 1, maxLength: 3 }), async (played, losses) => {
+    const twins = await Twins.open();
+    for (const step of played) await twins.play(step);
+    const original = await openState(twins.reclaimedKeys);
+    const archive = await archived(new Map(), new History());
+    await appendRecords(
+      archive,
+      { end: original.appliedEnd, records: (from) => original.records(from, 'forwards') },
+      { fileBytes: 1 },
+    );
+    const { files } = archive;
+    fc.pre(files.length > losses.length);
+    for (const loss of losses) archive.setAside(files[loss % files.length]?.name ?? '');
+    const isLost = ({ position }: RecordedEvent): boolean =>
+      archive.missing.some(({ from, to }) => from <= position && position < to);
+    const lostStreams = new Set(twins.decider.log.filter(isLost).map(({ streamId }) => streamId));
+    // The revisions that a stream has skipped are known only from its metadata.
+    fc.pre(!keeps || !played.some((step) => step.kind === 'jump' && lostStreams.has(`$$${step.name}`)));
+    const { state, keyValue } = await restoreInMemory(archive, null, keeps ? keepingRevisions : salvageStore);
+    expect((await checkState(keyValue)).problems).toEqual([]);
+    new Continuity('a later backup').check((await Array.fromAsync(state.records(0, 'forwards'))).flat());
+    const content = ({ id, data, createdAt, erased, revision }: RecordedEvent): unknown =>
+      lostStreams.has('$erasures') ? [id, createdAt] : [id, createdAt, data.length, erased, keeps && revision];
+    for (const name of ['a', 'b', 'c', 'd'].filter((one) => !lostStreams.has(`$$${one}`))) {
+      const expected = (await eventsOf(original, name)).filter((event) => !isLost(event)).map(content);
+      const found = (await eventsOf(state, name)).filter(({ type }) => type !== '$missing').map(content);
+      // A lost event no longer pushes older ones beyond a maximum count or age.
+      const isExact = !lostStreams.has(name) && state.tail().lastCreatedAt === original.tail().lastCreatedAt;
+      expect(isExact ? found : found.slice(found.length - expected.length)).toEqual(expected);
+    }
+  });
   await fc.assert(property, { numRuns: runs(40) });
 });

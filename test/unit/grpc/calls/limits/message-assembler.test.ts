@@ -1,5 +1,5 @@
 // Messages are the same, however their bytes are divided into chunks.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MessageAssembler } from '../../../../../src/grpc/calls/limits/message-assembler.ts';
 import { framed } from '../../../../support/grpc/framed.ts';
@@ -8,10 +8,10 @@ import { runs } from '../../../../support/runs.ts';
 const BYTES_MAX = 1024 * 1024;
 
 describe('the message assembler', () => {
-  it('returns exactly the messages that were sent', () => {
+  it('returns exactly the messages that were sent', async () => {
     const length = fc.oneof(fc.nat(20), fc.nat(70_000), fc.integer({ min: 250_000, max: 300_000 }));
     const cuts = fc.array(fc.oneof(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 1, max: 100_000 })));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(length, { minLength: 1, maxLength: 6 }), cuts, (lengths, sizes) => {
         const messages = lengths.map((bytes, n) => framed(Buffer.alloc(bytes, n + 1), n % 2 === 1));
         const assembler = new MessageAssembler(BYTES_MAX);

@@ -1,6 +1,6 @@
 // Decoding append requests: it agrees with the generated code, and is strict where that is not.
 import { randomUUID } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../../../../src/domain/errors.ts';
 import {
@@ -40,8 +40,8 @@ describe('append requests', () => {
     expect(error.details.field).toBe('appends[0].created_at');
   });
 
-  it('are decoded like by the generated code', () => {
-    fc.assert(
+  it('are decoded like by the generated code', async () => {
+    await fc.assert(
       fc.property(appendRequest, fc.option(fc.maxSafeNat(), { nil: undefined }), (message, createdAt) => {
         const decoded = plainAppend(readAppendEvent(AppendEventRequest.encode({ ...message, createdAt }).finish()));
         expect(decoded).toEqual([{ ...expectedAppend(message), createdAt }]);
@@ -50,8 +50,8 @@ describe('append requests', () => {
     );
   });
 
-  it('are decoded the same way in a transaction', () => {
-    fc.assert(
+  it('are decoded the same way in a transaction', async () => {
+    await fc.assert(
       fc.property(appendRequest, (single) => {
         const message = { ...single, missedEvents: undefined };
         const other = { ...message, streamId: `${message.streamId}2` };
@@ -142,7 +142,7 @@ describe('events that were prepared', () => {
     const damage = fc.option(fc.record({ at: fc.nat(), to: fc.nat(255) }), { nil: null });
     let prepared = 0;
     await fc.assert(
-      fc.asyncProperty(appendRequest, appendRequest, damage, async (first, second, damaged) => {
+      fc.property(appendRequest, appendRequest, damage, async (first, second, damaged) => {
         const wires = [
           { read: decodeAppendEvent, path: EVENT_PATHS.append, wire: AppendEventRequest.encode(first).finish() },
           {

@@ -1,6 +1,6 @@
 // The messages of sessions: single appends and lists, read one by one.
 import { randomUUID } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../../../../src/domain/errors.ts';
 import { LARGE_REQUEST_BYTES } from '../../../../../src/grpc/native/append/prepared-events.ts';
@@ -31,7 +31,7 @@ describe('a message of a session', () => {
   it('is decoded as by the generated code, single or as a list', async () => {
     const listed = fc.record({ correlationId: fc.maxSafeNat(), append: appendRequest });
     await fc.assert(
-      fc.asyncProperty(fc.array(listed, { minLength: 1, maxLength: 5 }), async (appends) => {
+      fc.property(fc.array(listed, { minLength: 1, maxLength: 5 }), async (appends) => {
         const expected = appends.map(({ correlationId, append: message }) => {
           return { correlationId, append: [expectedAppend(message)] };
         });

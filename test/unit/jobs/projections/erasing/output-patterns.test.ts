@@ -1,11 +1,11 @@
 // The patterns of a projection's output stay few, and lose no stream.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PATTERNS_MAX, withStreams } from '../../../../../src/jobs/projections/erasing/output-patterns.ts';
 
 const numbered = (count: number, name: (number: number) => string) => Array.from({ length: count }, (_, n) => name(n));
 
-it('matches every stream that was added', () => {
+it('matches every stream that was added', async () => {
   const id = fc.string({ unit: fc.constantFrom('a', 'b', '-', '😀', '😁'), minLength: 1, maxLength: 80, size: 'max' });
   const property = fc.property(fc.array(id, { maxLength: 40, size: 'max' }), (ids) => {
     const patterns = withStreams([], ids);
@@ -15,7 +15,7 @@ it('matches every stream that was added', () => {
       [],
     );
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 it('keeps whole ids up to the limit, and merges only similar ones beyond it', () => {

@@ -1,5 +1,5 @@
 // Compares the newest events in memory with a plain list, with small generations.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CompiledQuery } from '../../../../../src/domain/query/compiled-query.ts';
 import type { TestedEvent } from '../../../../../src/domain/query/compiled-query.ts';
@@ -42,9 +42,9 @@ const PLENTY = 1000;
 const TAGGED = new CompiledQuery({ items: [{ types: [], tags: ['even', 'odd'] }] });
 
 describe('the newest events', () => {
-  it('give exact answers for every position that they reach back to', () => {
+  it('give exact answers for every position that they reach back to', async () => {
     let answered = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (program) => {
         const recent = new RecentEvents({ events: 6, characters: 100_000 });
         const log: TestedEvent[] = [];

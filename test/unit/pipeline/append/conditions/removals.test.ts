@@ -1,5 +1,5 @@
 // Conditions while streams are deleted, erased and changed: they make progress, and stay exact.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Append, AppendCondition, ExpectedVersion } from '../../../../../src/domain/append.ts';
 import { streamExists } from '../../../../../src/domain/removal/retention.ts';
@@ -191,7 +191,7 @@ it('gives every condition an answer that was right at one moment of its call', a
     { weight: 3, arbitrary: fc.record({ streamId, change: fc.constantFrom(...CHANGES) }) },
     { weight: 9, arbitrary: fc.constantFrom('load', 'load', 'commit', 'apply', 'search', 'drain' as const) },
   );
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 60, size: 'max' }), async (steps) => {
     const bench = new RemovingBench();
     const asked = new Map<Asked, Conditional>();
     for (const one of steps) {

@@ -1,6 +1,6 @@
 // Compares the event id index with a plain map of all events. Small sizes cause frequent creation
 // and merging of runs.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkState } from '../../../../../src/storage/check/check-state.ts';
 import { hashId, hashIdBytes } from '../../../../../src/record/event-id-hash.ts';
@@ -94,7 +94,7 @@ describe('event id index', () => {
   it('finds exactly the events of a stream, while runs are created and merged, and after a restart', async () => {
     let merged = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(...shapes),
         fc.array(fc.tuple(anyGroup, fc.boolean()), { maxLength: 30 }),
         async (shape, steps) => {
@@ -178,8 +178,8 @@ describe('event id index', () => {
 describe('parts of the event id index', () => {
   const uint32 = fc.nat({ max: 2 ** 32 - 1 });
 
-  it('hash text and bytes in the same way, over their full length', () => {
-    fc.assert(
+  it('hash text and bytes in the same way, over their full length', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.uuid(), fc.nat({ max: 35 }), (streamNumber, id, at) => {
         const [a, b] = [
           { high: 0, low: 0 },
@@ -197,8 +197,8 @@ describe('parts of the event id index', () => {
     );
   });
 
-  it('distinguish recent events with equal hashes, and drop the oldest first', () => {
-    fc.assert(
+  it('distinguish recent events with equal hashes, and drop the oldest first', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 5 }), { maxLength: 3000 }), fc.nat(), (lows, cut) => {
         const recent = new RecentIds(100);
         for (const low of lows) recent.add(low % 2, low);
@@ -216,8 +216,8 @@ describe('parts of the event id index', () => {
     );
   });
 
-  it('merge buckets with the same result as building them at once, and filters match all their events', () => {
-    fc.assert(
+  it('merge buckets with the same result as building them at once, and filters match all their events', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.tuple(uint32, uint32), { minLength: 64, maxLength: 64 }), (hashes) => {
         const highs = Uint32Array.from(hashes, ([high]) => high);
         const lows = Uint32Array.from(hashes, ([, low]) => low);

@@ -1,6 +1,6 @@
 // The event id index without the events whose ids are forgotten: those that arrive as removed
 // ranges of a snapshot, and those that are forgotten later.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { yieldToEventLoop } from '../../../../../src/lib/clock.ts';
 import { checkState } from '../../../../../src/storage/check/check-state.ts';
@@ -133,7 +133,7 @@ describe('forgotten event ids', () => {
   it('leave all others in place, however removed ranges and runs overlap', async () => {
     const anyAppend = fc.tuple(fc.constantFrom('a', 'b', 'gone', 'gone too'), fc.integer({ min: 1, max: 40 }));
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(...shapes),
         fc.array(fc.tuple(fc.array(anyAppend, { minLength: 1, maxLength: 4 }), fc.boolean()), { maxLength: 25 }),
         async (shape, steps) => {
@@ -182,9 +182,9 @@ describe('forgotten event ids', () => {
   it('leave the buckets while lookups, appends and merges go on', async () => {
     let freed = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom(...shapes),
-        fc.infiniteStream(fc.constantFrom(0, 1, 2, 5, 10, 100)),
+        fc.iterator(fc.constantFrom(0, 1, 2, 5, 10, 100), { minLength: Infinity }),
         fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 5, maxLength: 40 }),
         async (shape, pauses, counts) => {
           const keyValue = new SlowKeyValue(pauses);

@@ -1,5 +1,5 @@
 // Compares reads by stream prefix, for frequent and rare prefixes, with a filter over the log.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
 import { EventState } from '../../../../../src/storage/state/event-state.ts';
 import { readPrefix } from '../../../../../src/storage/state/read/read-prefix.ts';
@@ -39,7 +39,7 @@ async function firstPositions(chunks: AsyncIterable<readonly StoredAppend[]>, pr
 
 it('finds each append of the streams once, in both directions, from any position', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom('rare-', 'rare-1', 'long-', 'many-', 'other-1', 'o', 'none'),
       fc.nat(decider.log.length + 1),
       fc.constantFrom('forwards', 'backwards'),

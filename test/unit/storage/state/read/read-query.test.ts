@@ -1,6 +1,6 @@
 // Compares queries over many pages, with frequent and rare tags and types, with a naive filter over
 // the log.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { CompiledQuery } from '../../../../../src/domain/query/compiled-query.ts';
 import type { Query } from '../../../../../src/domain/query/query.ts';
@@ -46,7 +46,7 @@ describe('queries over many pages', () => {
     const tags = fc.subarray(['all', 'half', 'other', 'early', 'once', 'mod3', 'mod4', 'none'], { maxLength: 3 });
     const item = fc.record({ types, tags }).filter((one) => one.types.length + one.tags.length > 0);
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(item, { minLength: 1, maxLength: 3 }),
         fc.integer({ min: 0, max: PAGES }),
         fc.constantFrom('forwards', 'backwards'),

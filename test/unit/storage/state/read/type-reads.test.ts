@@ -1,5 +1,5 @@
 // Reads by type prefixes, and lists of types, give what a scan gives, and read far less.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
 import { anyPrefixPattern } from '../../../../../src/domain/query/filter.ts';
 import type { Filter } from '../../../../../src/domain/query/filter.ts';
@@ -86,19 +86,13 @@ it('gives what a scan gives, with any rights and removals', async () => {
     { requiredKeys: [] },
   );
   await fc.assert(
-    fc.asyncProperty(
-      reads,
-      fc.boolean(),
-      fc.boolean(),
-      fc.boolean(),
-      async (drawn, lists, isLimited, includeSystem) => {
-        const read = { ...ALL, ...drawn, includeSystem, ...(isLimited && { visibility }) };
-        const [found, expected] = [scene.indexed, scene.scan].map((pipeline) =>
-          eventsOf(lists ? listEventTypes(pipeline, read, signal) : pipeline.readAll(read, signal)),
-        );
-        expect(await found).toEqual(await expected);
-      },
-    ),
+    fc.property(reads, fc.boolean(), fc.boolean(), fc.boolean(), async (drawn, lists, isLimited, includeSystem) => {
+      const read = { ...ALL, ...drawn, includeSystem, ...(isLimited && { visibility }) };
+      const [found, expected] = [scene.indexed, scene.scan].map((pipeline) =>
+        eventsOf(lists ? listEventTypes(pipeline, read, signal) : pipeline.readAll(read, signal)),
+      );
+      expect(await found).toEqual(await expected);
+    }),
     { numRuns: runs(200) },
   );
 });

@@ -1,5 +1,5 @@
 // Canonical requests skip decoding and the validators, so both paths must give identical results.
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Append } from '../../../../../../src/domain/append.ts';
 import { appendMemory } from '../../../../../../src/domain/append-size.ts';
@@ -76,8 +76,8 @@ const request = (events: Event[], streamId = 's'): Buffer => encode({ streamId, 
 const numbered = (count: number): string[] => Array.from({ length: count }, (_, at) => eventId(at));
 
 describe('a canonical request', () => {
-  it('has the same events, size, record and hashes as when it is decoded', () => {
-    fc.assert(
+  it('has the same events, size, record and hashes as when it is decoded', async () => {
+    await fc.assert(
       fc.property(asciiAppendRequest, (message) => {
         const { kind } = message.expectedVersion ?? {};
         expect(expectSameEffects(encode(message))).toBe(kind?.$case !== 'revision' || kind.revision < 2 ** 49);
@@ -101,8 +101,8 @@ describe('a canonical request', () => {
     expect(accepted).toBeGreaterThan(1_000);
   });
 
-  it('is accepted after random mutations only if it is still valid', () => {
-    fc.assert(
+  it('is accepted after random mutations only if it is still valid', async () => {
+    await fc.assert(
       fc.property(asciiAppendRequest, damages, (message, changes) => {
         expectSameEffects(damaged(encode({ ...message, events: message.events.slice(0, 2) }), changes));
       }),
@@ -150,7 +150,7 @@ describe('a message of a session that a worker has checked', () => {
     return appends;
   }
 
-  it('is decoded as by the generated code, even after mutations', () => {
+  it('is decoded as by the generated code, even after mutations', async () => {
     const listed = fc.record({ correlationId: fc.nat(), append: asciiAppendRequest });
     const messages = fc.array(listed, { minLength: 1, maxLength: 2 }).chain((appends) => {
       const short = appends.map((one) => ({ ...one, append: { ...one.append, events: [event()] } }));
@@ -160,7 +160,7 @@ describe('a message of a session that a worker has checked', () => {
       );
     });
     let checked = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(messages, fc.option(damages, { freq: 4 }), (message, changes) => {
         const wire = damaged(AppendSessionRequest.encode(message).finish(), changes ?? []);
         if (!check(wire)) return;

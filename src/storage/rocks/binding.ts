@@ -60,6 +60,11 @@ export interface RocksSession {
 
 export interface RocksDatabase extends RocksSession {
   ready(): Promise<void>;
+  compactRange(
+    start: Uint8Array,
+    end: Uint8Array,
+    options: { readonly bottommostLevelCompaction: number },
+  ): Promise<void>;
 }
 
 /**
@@ -78,7 +83,7 @@ export interface RocksOptions {
   readonly writeBufferSize?: number;
   readonly maxWriteBufferNumber?: number;
   readonly tableBlockSize?: number;
-  /** The block cache has 32 MiB, and the binding cannot change that. */
+  /** The block cache has RocksDB's default of 32 MiB. */
   readonly blockCache?: boolean;
   /** It must be false without a block cache. Open tables then hold these blocks themselves. */
   readonly tableCacheIndexAndFilterBlocks?: boolean;
@@ -104,29 +109,15 @@ export function openRocksDatabase(path: string, options: RocksOptions): RocksDat
   return new Database(path, options);
 }
 
-/** The binding's own state of a database, which takes the calls. */
-interface RocksState {
-  compactRange(
-    database: RocksDatabase,
-    start: Uint8Array,
-    end: Uint8Array,
-    options: { readonly bottommostLevelCompaction: number },
-  ): Promise<void>;
-}
-
 /** Whether the files of the last level are rewritten again, after all others have moved there. */
 const LAST_LEVEL = { skip: 1, force: 2 } as const;
 
-/**
- * Moves the keys from `start` to `end` down to the last level. The method of the database itself
- * mistakes a buffer for its options, and would compact everything.
- */
+/** Moves the keys from `start` to `end` down to the last level. */
 export function compactRange(
   database: RocksDatabase,
   start: Uint8Array,
   end: Uint8Array,
   lastLevel: keyof typeof LAST_LEVEL,
 ): Promise<void> {
-  const { _state: state } = database as RocksDatabase & { readonly _state: RocksState };
-  return state.compactRange(database, start, end, { bottommostLevelCompaction: LAST_LEVEL[lastLevel] });
+  return database.compactRange(start, end, { bottommostLevelCompaction: LAST_LEVEL[lastLevel] });
 }

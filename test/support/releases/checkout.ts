@@ -1,11 +1,11 @@
 /**
  * The releases, taken from git history. Each is unpacked once into `.cache/releases`, where it runs
- * on this checkout's packages, without a network. Node strips no types below `node_modules`, so the
- * cache cannot be there.
+ * without a network: on this checkout's packages, except those of `RESULT_PACKAGES`. Node strips no
+ * types below `node_modules`, so the cache cannot be there.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
 import { ROOT } from '../../tooling/source-tree.ts';
 
 /** The commits that were released, oldest first. The last six are versions 0.2.0 to 0.7.0. */
@@ -33,6 +33,11 @@ export interface Release {
 
 const CACHE = join(ROOT, '.cache', 'releases');
 const PATHS = ['package.json', 'src', 'proto', 'operator', 'charts'];
+/**
+ * The packages that decide a store's files and results. The releases' versions of them are
+ * installed as `released-NAME`, so that tests of an upgrade and of the way back use both versions.
+ */
+const RESULT_PACKAGES = ['quickjs-wasi', 're2js', 'rocksdb-native'];
 /** Where a release has the bundler of its client package. */
 const BUNDLERS: Partial<Record<ReleaseName, string>> = {
   '8288002e': 'test/tooling/client-package/bundle.ts',
@@ -64,6 +69,7 @@ function unpack(name: ReleaseName, root: string): void {
     const paths = bundler === undefined ? PATHS : [...PATHS, 'docs', 'test/tooling', 'tsconfig.json'];
     const archive = execFileSync('git', ['archive', name, ...paths], { cwd: ROOT, maxBuffer: 256 * 2 ** 20 });
     execFileSync('tar', ['-x', '-C', staging], { input: archive });
+    linkResultPackages(staging);
     if (name === '5c81a1b') replaceReflection(staging);
     if (bundler !== undefined) bundleClient(staging, bundler);
     renameSync(staging, root);
@@ -72,6 +78,14 @@ function unpack(name: ReleaseName, root: string): void {
     if (!existsSync(root)) throw error;
   } finally {
     rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+function linkResultPackages(root: string): void {
+  const folder = join(root, 'node_modules');
+  mkdirSync(folder);
+  for (const name of RESULT_PACKAGES) {
+    symlinkSync(relative(folder, join(ROOT, 'node_modules', `released-${name}`)), join(folder, name));
   }
 }
 

@@ -8,7 +8,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { createAuthority, issueCertificate } from '../../src/certificates/issue-certificate.ts';
-import { cassandraJars, serverArguments, writeConfiguration } from '../support/cql/cassandra-files.ts';
+import { cassandraJars, cassandraJava, serverArguments, writeConfiguration } from '../support/cql/cassandra-files.ts';
 import { eventually } from '../support/eventually.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 
@@ -49,7 +49,7 @@ export async function startDatabase(directory: string, host: string): Promise<Cq
   // Java looks up the name of the machine, which no DNS server knows.
   await writeFile(join(directory, 'hosts'), `127.0.0.1 localhost ${hostname()}\n`);
   const args = [...quick, '-Djdk.net.hosts.file=hosts', ...serverArguments(await cassandraJars(), directory, ports)];
-  const child = spawn('java', args, { cwd: directory, stdio: 'ignore' });
+  const child = spawn(await cassandraJava(), args, { cwd: directory, stdio: 'ignore' });
   const isReady = async (): Promise<boolean> => {
     const log = await readFile(join(directory, 'system.log'), 'utf8').catch(() => '');
     if (child.exitCode !== null) throw new Error(`Cassandra ended: ${log.slice(-2000)}`);

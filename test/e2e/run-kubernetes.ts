@@ -21,7 +21,7 @@ import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts'
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
 import { npmProgram } from '../tooling/npm-programs.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
-import { cassandraJars } from '../support/cql/cassandra-files.ts';
+import { cassandraJars, cassandraJava } from '../support/cql/cassandra-files.ts';
 import { CONDA_VERSIONS } from '../tooling/kubernetes/versions.ts';
 import { loadCompatibleSdk } from './phases/compatible-client.ts';
 import { OtherStore } from './other-store.ts';
@@ -77,7 +77,7 @@ async function outside(): Promise<number> {
     await condaPrograms('seaweedfs');
     await npmProgram('azurite');
   }
-  if (form === 'cql') await cassandraJars();
+  if (form === 'cql') await Promise.all([cassandraJars(), cassandraJava()]);
   const helm = await helmProgram();
   const { archive, bytes: imageBytes } = await buildImage(IMAGES[0].tag);
   const only = values.only ?? [];

@@ -1,12 +1,13 @@
 /**
- * The files of an Apache Cassandra for tests: its jars, which Maven fetches once into the cache
- * directory, and the configuration of one server.
+ * The files of an Apache Cassandra for tests: its jars and its Java, which are fetched once into
+ * the cache directory, and the configuration of one server.
  */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { condaPrograms } from '../../tooling/kubernetes/conda-programs.ts';
 import { cacheDirectory } from '../../tooling/kubernetes/go-programs.ts';
 
 const VERSION = '5.0.9';
@@ -36,10 +37,23 @@ export async function cassandraJars(): Promise<string> {
     });
     return target;
   } catch (error) {
-    const advice = 'tests with Cassandra need Java 17 and Maven (Debian: apt-get install default-jdk-headless maven)';
+    const advice = 'tests with Cassandra need Maven in the PATH';
     throw new Error(`cannot fetch Cassandra ${VERSION}: ${advice}`, { cause: error });
   } finally {
     await rm(draft, { recursive: true, force: true });
+  }
+}
+
+/**
+ * The path of the `java` that runs Cassandra and its tools. Fetches it if it is missing.
+ *
+ * The machine's Java is too new: Cassandra 5.0 installs a security manager, which Java 25 refuses.
+ */
+export async function cassandraJava(): Promise<string> {
+  try {
+    return join(await condaPrograms('openjdk'), 'java');
+  } catch (error) {
+    throw new Error('cannot fetch Java 17: tests with Cassandra need micromamba in the PATH', { cause: error });
   }
 }
 

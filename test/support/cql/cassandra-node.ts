@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { parse, stringify } from 'yaml';
 import { pause } from '../within.ts';
-import { cassandraJars, serverArguments, writeConfiguration } from './cassandra-files.ts';
+import { cassandraJars, cassandraJava, serverArguments, writeConfiguration } from './cassandra-files.ts';
 import type { CassandraPorts } from './cassandra-files.ts';
 
 const START_MILLIS = 600_000;
@@ -31,6 +31,7 @@ process.once('exit', () => {
 });
 
 export class CassandraNode {
+  readonly #java: string;
   readonly #directory: string;
   readonly #arguments: readonly string[];
   readonly #jmxPort: number;
@@ -38,7 +39,8 @@ export class CassandraNode {
   #exited: Promise<void> = Promise.resolve();
   #started: Promise<void> | null = null;
 
-  private constructor(directory: string, args: readonly string[], jmxPort: number) {
+  private constructor(java: string, directory: string, args: readonly string[], jmxPort: number) {
+    this.#java = java;
     this.#jmxPort = jmxPort;
     this.#directory = directory;
     this.#arguments = args;
@@ -58,7 +60,7 @@ export class CassandraNode {
     await writeFile(join(directory, 'hosts'), `127.0.0.1 localhost ${hostname()}\n`);
     const args = serverArguments(await cassandraJars(), directory, ports).filter((flag) => !flag.endsWith('GC'));
     const java = [...(runsLong ? [] : [NO_OPTIMISING]), '-XX:+UseSerialGC', '-Djdk.net.hosts.file=hosts'];
-    return new CassandraNode(directory, [...java, ...SHORT_WAITS, ...args], ports.jmx);
+    return new CassandraNode(await cassandraJava(), directory, [...java, ...SHORT_WAITS, ...args], ports.jmx);
   }
 
   /** Starts the process unless it runs, and resolves when it serves clients. */
@@ -85,7 +87,8 @@ export class CassandraNode {
     const tool = ['org.apache.cassandra.tools.NodeTool', '-h', '127.0.0.1', '-p', String(this.#jmxPort), ...args];
     // It keeps its history in the home directory.
     const home = `-Duser.home=${this.#directory}`;
-    return (await promisify(execFile)('java', [...java, ...access, home, ...tool], { cwd: this.#directory })).stdout;
+    return (await promisify(execFile)(this.#java, [...java, ...access, home, ...tool], { cwd: this.#directory }))
+      .stdout;
   }
 
   pause(): void {
@@ -100,12 +103,15 @@ export class CassandraNode {
     const [log, output] = [join(this.#directory, 'system.log'), join(this.#directory, 'output.log')];
     await rm(log, { force: true });
     const descriptor = openSync(output, 'w');
-    const child = spawn('java', this.#arguments, { cwd: this.#directory, stdio: ['ignore', descriptor, descriptor] });
+    const child = spawn(this.#java, this.#arguments, {
+      cwd: this.#directory,
+      stdio: ['ignore', descriptor, descriptor],
+    });
     closeSync(descriptor);
     running.add(child);
     this.#child = child;
     let reason = '';
-    child.on('error', (error) => (reason = `${error.message}: tests with Cassandra need Java 17`));
+    child.on('error', (error) => (reason = error.message));
     this.#exited = new Promise((resolve) => {
       child.once('close', () => {
         running.delete(child);

@@ -10,6 +10,8 @@ export const CONDA_VERSIONS = {
   actionlint: '1.7.12',
   kubernetes: '1.34.3',
   'kubernetes-helm': '4.2.0',
+  // Only for Cassandra, which does not start on Java 25.
+  openjdk: '17.0.18',
   seaweedfs: '4.18',
 } as const;
 

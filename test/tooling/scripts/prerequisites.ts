@@ -20,9 +20,9 @@ const PROBES = {
   root: { what: 'root, with the right to create namespaces', command: ['unshare', '--net', '--mount', 'true'] },
   history: { what: 'the whole git history (git fetch --unshallow)', command: ['git', 'cat-file', '-e', RELEASES[0]] },
   java: {
-    what: 'Java 17 (Debian: default-jdk-headless)',
+    what: 'Java 25 or later',
     command: ['java', '--version'],
-    accepts: (output) => /^\S+ 17\b/.test(output),
+    accepts: (output) => Number(/^\S+ (\d+)/.exec(output)?.[1]) >= 25,
   },
   maven: { what: 'Maven (Debian: maven)', command: ['mvn', '--version'] },
   go: {
@@ -40,7 +40,7 @@ const PROBES = {
 
 export type Prerequisite = keyof typeof PROBES;
 
-export const FOR_CASSANDRA: readonly Prerequisite[] = ['java', 'maven'];
+export const FOR_CASSANDRA: readonly Prerequisite[] = ['java', 'maven', 'micromamba'];
 export const FOR_PODS: readonly Prerequisite[] = ['debian', 'root', 'history', 'go', 'openssl', 'micromamba'];
 export const FOR_POWER: readonly Prerequisite[] = ['debian', 'root', 'cc', 'devices'];
 export const FOR_SYSTEM: readonly Prerequisite[] = [...FOR_PODS, ...FOR_CASSANDRA, 'python', ...FOR_POWER];

@@ -11,7 +11,7 @@ import type { Step } from './steps.ts';
 
 const SYSTEM_NOTICE = `Where it is missing, these tests install:
  - with apt-get: libatomic1, Chromium, PostgreSQL, nginx, a container registry, Skopeo, and the programs of a Kubernetes node
- - into ~/.cache/graveyar-db and the caches of Maven and Go: Cassandra, SeaweedFS, etcd, Kubernetes and Helm
+ - into ~/.cache/graveyar-db and the caches of Maven and Go: Cassandra and its Java 17, SeaweedFS, etcd, Kubernetes and Helm
 They mount small file systems, create network namespaces and run pods.`;
 
 /** Says what the tests install, and installs what even the quick tests need. */

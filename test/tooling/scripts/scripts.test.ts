@@ -11,8 +11,8 @@ const withoutPrograms = (...args: string[]) =>
   spawnSync(process.execPath, args, { cwd: import.meta.dirname, env: { PATH: '' }, encoding: 'utf8' });
 
 it.each([
-  [['prerequisites.ts'], /Debian.*Go .*micromamba.*Java 17.*Python 3.*C compiler.*FUSE.*\n0 passed, 11 failed\n$/s],
-  [['run-long.ts', 'faults', 'chaos-cql'], /Java 17.*Maven.*\n0 passed, 2 failed\n$/s],
+  [['prerequisites.ts'], /Debian.*Go .*micromamba.*Java 25.*Python 3.*C compiler.*FUSE.*\n0 passed, 11 failed\n$/s],
+  [['run-long.ts', 'faults', 'chaos-cql'], /Java 25.*Maven.*micromamba.*\n0 passed, 3 failed\n$/s],
 ])('%j names all that is missing', (args, output) => {
   const { status, stdout } = withoutPrograms(...args);
   expect(stdout).toMatch(output);

@@ -5,6 +5,8 @@ import { dirname, join } from 'node:path';
 import { hashText } from '../../support/hash.ts';
 import { cacheDirectory } from '../../tooling/kubernetes/go-programs.ts';
 
+/** The files ask for the extensions of glibc themselves. */
+const COMMON_FLAGS = ['-std=c23', '-O2'];
 const FLAGS = {
   'delay-line': [],
   'hang-disk': ['-shared', '-fPIC', '-ldl'],
@@ -27,7 +29,7 @@ export function compiled(name: keyof typeof FLAGS): string {
   mkdirSync(dirname(path), { recursive: true });
   // Another test may compile the same file meanwhile.
   const own = `${path}.${process.pid}`;
-  execFileSync('cc', ['-O2', '-o', own, source, ...FLAGS[name]], { timeout: 120_000 });
+  execFileSync('cc', [...COMMON_FLAGS, '-o', own, source, ...FLAGS[name]], { timeout: 120_000 });
   renameSync(own, path);
   return path;
 }

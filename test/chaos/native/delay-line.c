@@ -19,7 +19,7 @@
 #include <unistd.h>
 
 // Further frames are dropped. At a delay of 200 ms, this is enough for 1 Gbit/s.
-#define FRAMES_MAX 16384
+constexpr int FRAMES_MAX = 16384;
 
 static struct frame {
   double due;
@@ -27,7 +27,7 @@ static struct frame {
   char bytes[ETH_FRAME_LEN];
 } queue[FRAMES_MAX];
 
-static double now_millis(void) {
+static double now_millis() {
   struct timespec time;
   clock_gettime(CLOCK_MONOTONIC, &time);
   return time.tv_sec * 1e3 + time.tv_nsec / 1e6;
@@ -56,7 +56,7 @@ int main(int count, char **args) {
     const double now = now_millis();
     while (first < end && queue[first % FRAMES_MAX].due <= now) pass(&queue[first++ % FRAMES_MAX]);
     const long long nanos = first == end ? 1e9 : (queue[first % FRAMES_MAX].due - now) * 1e6;
-    ppoll(taps, 2, &(struct timespec){nanos / 1000000000, nanos % 1000000000}, NULL);
+    ppoll(taps, 2, &(struct timespec){nanos / 1000000000, nanos % 1000000000}, nullptr);
     for (int side = 0; side < 2; side++) {
       struct frame frame = {.to = taps[1 - side].fd};
       while ((frame.length = read(taps[side].fd, frame.bytes, ETH_FRAME_LEN)) > 0) {

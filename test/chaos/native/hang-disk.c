@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,7 +16,7 @@
 
 static char directory[PATH_MAX], syncs[PATH_MAX], writes[PATH_MAX];
 
-__attribute__((constructor)) static void read_environment(void) {
+[[gnu::constructor]] static void read_environment() {
   const char *given = getenv("HANG_DIRECTORY");
   snprintf(directory, PATH_MAX, "%s/", given);
   snprintf(syncs, PATH_MAX, "%s.syncs", given);
@@ -25,7 +24,7 @@ __attribute__((constructor)) static void read_environment(void) {
 }
 
 static bool is_on_disk(int file) {
-  char link[32], path[PATH_MAX] = {0};
+  char link[32], path[PATH_MAX] = {};
   snprintf(link, sizeof link, "/proc/self/fd/%d", file);
   if (readlink(link, path, PATH_MAX - 2) < 0) return false;
   return strncmp(strcat(path, "/"), directory, strlen(directory)) == 0;
@@ -40,7 +39,7 @@ static bool hangs(int file, bool is_sync) {
   type name parameters {                                 \
     static type(*_Atomic real) parameters;               \
     int error = errno;                                   \
-    if (real == NULL) real = dlsym(RTLD_NEXT, #name);    \
+    if (real == nullptr) real = dlsym(RTLD_NEXT, #name); \
     while (hangs(file, is_sync)) usleep(20000);          \
     errno = error;                                       \
     return real arguments;                               \

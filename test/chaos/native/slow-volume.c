@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <linux/fuse.h>
 #include <poll.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -23,12 +22,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#define VOLUME_BYTES (10ull << 30)
+constexpr uint64_t VOLUME_BYTES = 10ull << 30;
 // A larger transfer counts as several requests, as on AWS.
-#define REQUEST_BYTES (256 << 10)
-#define TRANSFER_BYTES_MAX (1 << 20)
-#define BURST_SECONDS 0.05
-#define QUEUE_MAX 4096
+constexpr int REQUEST_BYTES = 256 << 10;
+constexpr int TRANSFER_BYTES_MAX = 1 << 20;
+constexpr double BURST_SECONDS = 0.05;
+constexpr int QUEUE_MAX = 4096;
 
 struct request {
   double due;
@@ -45,7 +44,7 @@ static double requests_paid, bytes_paid;
 static char *volume;
 static int fuse;
 
-static double now(void) {
+static double now() {
   struct timespec time;
   clock_gettime(CLOCK_MONOTONIC, &time);
   return time.tv_sec + time.tv_nsec / 1e9;
@@ -60,7 +59,7 @@ static void reply(uint64_t id, int error, void *body, size_t bytes) {
 }
 
 // Returns the seconds until the next request is due.
-static double answer_due_requests(void) {
+static double answer_due_requests() {
   for (; first != last; first++) {
     struct request *next = &queue[first % QUEUE_MAX];
     double wait = next->due - now();
@@ -84,7 +83,7 @@ static void queue_request(uint64_t id, struct fuse_write_in *in, bool is_write) 
   queue[last++ % QUEUE_MAX] = (struct request){due, id, in->offset, in->size, is_write};
 }
 
-static bool take_request(void) {
+static bool take_request() {
   static char message[TRANSFER_BYTES_MAX + 8192];
   static struct fuse_open_out opened = {.open_flags = FOPEN_DIRECT_IO};
   static struct fuse_attr_out attributes = {
@@ -108,18 +107,18 @@ static bool take_request(void) {
   else if (code == FUSE_INIT) reply(id, 0, &features, sizeof features);
   else if (code == FUSE_GETATTR) reply(id, 0, &attributes, sizeof attributes);
   else if (code == FUSE_OPEN) reply(id, 0, &opened, sizeof opened);
-  else if (code != FUSE_FORGET && code != FUSE_INTERRUPT) reply(id, ENOSYS, NULL, 0);
+  else if (code != FUSE_FORGET && code != FUSE_INTERRUPT) reply(id, ENOSYS, nullptr, 0);
   return true;
 }
 
-static bool take_limits(void) {
+static bool take_limits() {
   if (scanf("%lf %lf %lf", &requests_per_second, &bytes_per_second, &latency_micros) != 3) return false;
   return dprintf(STDOUT_FILENO, "%u\n", reads) > 0;
 }
 
 int main(int count, char **arguments) {
   char options[128];
-  volume = mmap(NULL, VOLUME_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  volume = mmap(nullptr, VOLUME_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
   fuse = open("/dev/fuse", O_RDWR);
   snprintf(options, sizeof options, "fd=%d,rootmode=100000,user_id=0,group_id=0", fuse);
   if (count != 2 || volume == MAP_FAILED || mount("volume", arguments[1], "fuse", 0, options) != 0) {
@@ -132,7 +131,7 @@ int main(int count, char **arguments) {
   for (;;) {
     double wait = answer_due_requests();
     struct pollfd inputs[] = {{fuse, POLLIN}, {STDIN_FILENO, POLLIN}};
-    ppoll(inputs, 2, &(struct timespec){wait, (wait - (long)wait) * 1e9}, NULL);
+    ppoll(inputs, 2, &(struct timespec){wait, (wait - (long)wait) * 1e9}, nullptr);
     if (inputs[0].revents != 0 && !take_request()) return 0;
     if (inputs[1].revents != 0 && !take_limits()) return 0;
   }

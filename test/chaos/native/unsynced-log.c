@@ -7,6 +7,6 @@
 #include <unistd.h>
 
 int open64(const char *path, int flags, int mode) {
-  if (strstr(path, ".segment") != NULL) flags &= ~O_DSYNC;
+  if (strstr(path, ".segment") != nullptr) flags &= ~O_DSYNC;
   return syscall(SYS_openat, AT_FDCWD, path, flags, mode);
 }

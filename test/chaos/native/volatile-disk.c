@@ -15,7 +15,6 @@
 #include <linux/fuse.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,11 +26,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#define MAINS_DESCRIPTOR 3
-#define TRANSFER_BYTES_MAX (1 << 20)
-#define CACHED_WRITES_MAX (1 << 20)
-#define SUPERBLOCK_BYTES 4096
-#define IDLE_SECONDS 0.5
+constexpr int MAINS_DESCRIPTOR = 3;
+constexpr int TRANSFER_BYTES_MAX = 1 << 20;
+constexpr int CACHED_WRITES_MAX = 1 << 20;
+constexpr int SUPERBLOCK_BYTES = 4096;
+constexpr double IDLE_SECONDS = 0.5;
 #define EXT4_JOURNAL_MAGIC "\xc0\x3b\x39\x98"
 #define XFS_JOURNAL_MAGIC "\xfe\xed\xba\xbe"
 
@@ -64,7 +63,7 @@ static struct {
   int covered_writes;
 } flush;
 
-static double now(void) {
+static double now() {
   struct timespec time;
   clock_gettime(CLOCK_MONOTONIC, &time);
   return time.tv_sec + time.tv_nsec / 1e9;
@@ -83,7 +82,7 @@ static void forget_oldest_writes(int count) {
 }
 
 // Afterwards, the image has only the durable writes, and the cache has what the others wrote.
-static void undo_cached_writes(void) {
+static void undo_cached_writes() {
   static char written[TRANSFER_BYTES_MAX];
   for (int i = cached - 1; i >= 0; i--) {
     memcpy(written, image + cache[i].offset, cache[i].bytes);
@@ -117,7 +116,7 @@ static void restore_power(int sector_bytes, double share) {
 
 static void take_write(uint64_t id, struct fuse_write_in *in) {
   char *content = (char *)(in + 1), *replaced = malloc(in->size);
-  if (replaced == NULL || cached == CACHED_WRITES_MAX) {
+  if (replaced == nullptr || cached == CACHED_WRITES_MAX) {
     fputs("the cache of the disk is full\n", stderr);
     exit(1);
   }
@@ -142,19 +141,19 @@ static void take_flush(uint64_t id) {
 }
 
 // Returns the seconds until there may be something to answer.
-static double answer_due_flush(void) {
+static double answer_due_flush() {
   if (flush.id == 0 || (!has_power && !is_draining)) return IDLE_SECONDS;
   if (has_power) {
     double wait = flush.due - now();
     if (wait > 0) return wait;
     forget_oldest_writes(flush.covered_writes);
   }
-  reply(flush.id, 0, NULL, 0);
+  reply(flush.id, 0, nullptr, 0);
   flush.id = 0;
   return IDLE_SECONDS;
 }
 
-static bool take_request(void) {
+static bool take_request() {
   static char message[TRANSFER_BYTES_MAX + 8192];
   static struct fuse_open_out opened = {.open_flags = FOPEN_DIRECT_IO};
   static struct fuse_init_out features = {
@@ -182,17 +181,17 @@ static bool take_request(void) {
   else if (code == FUSE_INIT) reply(id, 0, &features, sizeof features);
   else if (code == FUSE_GETATTR) reply(id, 0, &attributes, sizeof attributes);
   else if (code == FUSE_OPEN) reply(id, 0, &opened, sizeof opened);
-  else if (code != FUSE_FORGET && code != FUSE_INTERRUPT) reply(id, ENOSYS, NULL, 0);
+  else if (code != FUSE_FORGET && code != FUSE_INTERRUPT) reply(id, ENOSYS, nullptr, 0);
   return true;
 }
 
 // The next line is sent only after the answer, so no line waits in the buffer of `stdin`.
-static bool take_command(void) {
+static bool take_command() {
   char line[128];
   long seed;
   int sector_bytes;
   double share;
-  bool has_line = fgets(line, sizeof line, stdin) != NULL;
+  bool has_line = fgets(line, sizeof line, stdin) != nullptr;
   if (has_line && sscanf(line, "restore %ld %d %lf", &seed, &sector_bytes, &share) == 3) {
     srand48(seed);
     restore_power(sector_bytes, share);
@@ -205,8 +204,8 @@ static bool take_command(void) {
 
 static bool mount_image(const char *file) {
   char options[128];
-  image = mmap(NULL, image_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-  mains = mmap(NULL, sizeof *mains, PROT_READ | PROT_WRITE, MAP_SHARED, MAINS_DESCRIPTOR, 0);
+  image = mmap(nullptr, image_bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+  mains = mmap(nullptr, sizeof *mains, PROT_READ | PROT_WRITE, MAP_SHARED, MAINS_DESCRIPTOR, 0);
   fuse = open("/dev/fuse", O_RDWR);
   snprintf(options, sizeof options, "fd=%d,rootmode=100000,user_id=0,group_id=0", fuse);
   return image != MAP_FAILED && mains != MAP_FAILED && mount("volatile-disk", file, "fuse", 0, options) == 0;
@@ -227,7 +226,7 @@ int main(int count, char **arguments) {
   dprintf(STDOUT_FILENO, "ready\n");
   struct pollfd inputs[] = {{fuse, POLLIN}, {STDIN_FILENO, POLLIN}};
   for (double wait = IDLE_SECONDS;; wait = answer_due_flush()) {
-    ppoll(inputs, 2, &(struct timespec){0, wait * 1e9}, NULL);
+    ppoll(inputs, 2, &(struct timespec){0, wait * 1e9}, nullptr);
     if (has_power && (mains->off >> number & 1)) {
       has_power = false;
       cached_at_cut = cached;

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-int main(void) {
+int main() {
   char path[4096];
   long long offset, bytes;
   while (scanf("%lld %lld %4095[^\n]", &offset, &bytes, path) == 3) {

@@ -30,10 +30,11 @@ export async function run(cwd: string, [command = '', ...args]: readonly string[
   return (await promisify(execFile)(command, args, { cwd, timeout: BUILD_MILLIS })).stdout;
 }
 
-/** A copy of the manifest's folder, in which `install` has run once. */
-async function installed(manifest: string, install: string): Promise<string> {
+/** A copy of the manifest's folder, in which `install` has run once for each `runtime`. */
+async function installed(manifest: string, install: string, runtime = ''): Promise<string> {
   const hash = createHash('sha256')
     .update(readFileSync(join(PROGRAMS, manifest)))
+    .update(runtime)
     .digest('hex');
   const directory = join(CACHE, hash.slice(0, 12));
   cpSync(join(PROGRAMS, manifest, '..'), directory, { recursive: true });
@@ -43,8 +44,10 @@ async function installed(manifest: string, install: string): Promise<string> {
 }
 
 /** The directory with the Python SDK, its dependencies and our programs. */
-export function installPython(): Promise<string> {
-  return installed('python/requirements.txt', 'python3 -m pip install --no-compile --target . -r requirements.txt');
+export async function installPython(): Promise<string> {
+  const install = 'python3 -m pip install --no-compile --target . -r requirements.txt';
+  // The wheels of gRPC work with only one minor version of Python.
+  return installed('python/requirements.txt', install, await run(PROGRAMS, ['python3', '--version']));
 }
 
 function nodeSdk(name: string, node: (directory: string) => string): SdkPrograms {

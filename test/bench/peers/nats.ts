@@ -17,7 +17,7 @@ import type { RunningPeer } from '../../support/processes/peer-process.ts';
 /** Built once, because Debian's version does not support `sync_interval: always`. */
 export const NATS: GoModule = {
   name: 'nats',
-  version: '2.12.6',
+  version: '2.15.4',
   packages: 'tool',
   programs: ['nats-server'],
   ldflags: '-s -w',

@@ -3,7 +3,7 @@
  * the same versions, which a test checks.
  */
 
-export const COREDNS_VERSION = '1.14.7';
+export const COREDNS_VERSION = '1.15.0';
 
 /** Packages of conda-forge. No kubelet after 1.35 supports containerd 1.6 of Debian 12. */
 export const CONDA_VERSIONS = {
@@ -16,4 +16,4 @@ export const CONDA_VERSIONS = {
 } as const;
 
 /** The version of Go that can build all modules. */
-export const GO_VERSION = '1.26';
+export const GO_VERSION = '1.27';

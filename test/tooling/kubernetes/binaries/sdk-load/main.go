@@ -62,12 +62,10 @@ func pace(perSecond, inFlight int, total time.Duration, call func(due time.Time)
 			time.Sleep(max(time.Until(due), time.Millisecond))
 		}
 		slots <- struct{}{}
-		running.Add(1)
-		go func(due time.Time) {
-			defer running.Done()
+		running.Go(func() {
 			call(due)
 			<-slots
-		}(due)
+		})
 	}
 	running.Wait()
 }
@@ -93,11 +91,7 @@ func main() {
 	}
 	var paced sync.WaitGroup
 	if *perSecond > 0 {
-		paced.Add(1)
-		go func() {
-			defer paced.Done()
-			pace(*perSecond, *inFlight, *warmUp+*duration, call)
-		}()
+		paced.Go(func() { pace(*perSecond, *inFlight, *warmUp+*duration, call) })
 	} else {
 		for range *inFlight {
 			go func() {

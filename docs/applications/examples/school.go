@@ -9,8 +9,8 @@ import (
 	"log"
 	"os"
 	"time"
+	"uuid"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
@@ -45,8 +45,7 @@ func retry(call func(context.Context, *grpc.ClientConn) error) error {
 }
 
 func readAll(query *g.Query) (answers []*g.ReadResponse, err error) {
-	report := true
-	read := &g.ReadAllRequest{Filter: &g.Filter{Kind: &g.Filter_Query{Query: query}}, ReportPosition: &report}
+	read := &g.ReadAllRequest{Filter: &g.Filter{Kind: &g.Filter_Query{Query: query}}, ReportPosition: new(true)}
 	err = retry(func(ctx context.Context, member *grpc.ClientConn) error {
 		answers = nil
 		call, err := g.NewEventStoreClient(member).ReadAll(ctx, read)
@@ -64,7 +63,7 @@ func readAll(query *g.Query) (answers []*g.ReadResponse, err error) {
 
 func enrol(student, course string) error {
 	query := &g.Query{Items: []*g.QueryItem{{Types: []string{"enrolled"}, Tags: []string{course}}}}
-	event := &g.Event{Id: uuid.NewString(), Type: "enrolled", Tags: []string{course}}
+	event := &g.Event{Id: uuid.New().String(), Type: "enrolled", Tags: []string{course}}
 	for {
 		answers, err := readAll(query)
 		if err != nil {

@@ -90,10 +90,11 @@ export const SDKS: readonly SdkPrograms[] = [
     name: 'Java',
     manifest: 'java/pom.xml',
     async build() {
-      const goal = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
-      const directory = await installed(this.manifest, `mvn -q -B ${goal} -DoutputDirectory=lib`);
+      const goals = 'enforcer:enforce dependency:copy-dependencies';
+      const directory = await installed(this.manifest, `mvn -q -B ${goals} -DoutputDirectory=lib`);
       const path = ['-cp', `${directory}:${directory}/lib/*`];
-      await run(directory, ['javac', '-J-XX:TieredStopAtLevel=1', ...path, 'GettingStarted.java', 'Scenarios.java']);
+      const javac = ['javac', '-J-XX:TieredStopAtLevel=1', '--release', '25'];
+      await run(directory, [...javac, ...path, 'GettingStarted.java', 'Scenarios.java']);
       return (program) => [
         'java',
         '-ea',

@@ -1,7 +1,5 @@
+import module java.base;
 import io.kurrent.dbclient.*;
-import java.util.*;
-import java.util.concurrent.*;
-import java.util.function.Function;
 
 /** The scenarios of ../../README.md. Needs -ea. */
 public class Scenarios {
@@ -11,7 +9,7 @@ public class Scenarios {
 
   public static void main(String[] args) throws Exception {
     // The threads of the SDK would keep a failed program alive.
-    Thread.currentThread().setUncaughtExceptionHandler((thread, error) -> {
+    Thread.currentThread().setUncaughtExceptionHandler((_, error) -> {
       error.printStackTrace();
       System.exit(1);
     });
@@ -28,7 +26,7 @@ public class Scenarios {
     projections(KurrentDBProjectionManagementClient.from(client));
     client.multiStreamAppend(List.of(part("a"), part("b")).iterator()).get();
     assert ids(name + "b").size() == 1;
-    System.out.println("session\nwaiting");
+    IO.println("session\nwaiting");
     System.in.read();
     var last = event();
     while (failure(() -> add(stream, StreamState.streamRevision(2), last)) != null) Thread.sleep(200);
@@ -51,7 +49,7 @@ public class Scenarios {
     assert failure(() -> ids(other)) instanceof StreamNotFoundException;
     client.tombstoneStream(other, DeleteStreamOptions.get()).get();
     assert failure(() -> add(other, StreamState.any(), event())) instanceof StreamDeletedException;
-    System.out.println("streams");
+    IO.println("streams");
   }
 
   static void subscriptions() throws Exception {
@@ -69,7 +67,7 @@ public class Scenarios {
     var filtered = client.subscribeToAll(listener, SubscribeToAllOptions.get().fromStart().filter(filter)).get();
     assert seen.take().getStreamId().equals(stream);
     filtered.stop();
-    System.out.println("subscriptions");
+    IO.println("subscriptions");
   }
 
   static void groups(KurrentDBPersistentSubscriptionsClient groups) throws Exception {
@@ -91,13 +89,13 @@ public class Scenarios {
     assert groups.listToStream(stream).get().size() == 1;
     groups.restartSubsystem().get();
     groups.deleteToStream(stream, "g").get();
-    System.out.println("groups");
+    IO.println("groups");
   }
 
   static void all(KurrentDBPersistentSubscriptionsClient groups) throws Exception {
     var newest = client.readAll(ReadAllOptions.get().backwards().fromEnd().maxCount(1000)).get().getEvents();
     var own = newest.stream().map(ResolvedEvent::getEvent).filter(event -> event.getStreamId().equals(stream)).toList();
-    assert own.size() == 3 && own.get(0).getRevision() == 2;
+    assert own.size() == 3 && own.getFirst().getRevision() == 2;
     var filter = SubscriptionFilter.newBuilder().withStreamNameRegularExpression("^" + stream + "$").build();
     var options = CreatePersistentSubscriptionToAllOptions.get().startFrom(own.get(1).getPosition()).filter(filter);
     groups.createToAll(name, options).get();
@@ -109,7 +107,7 @@ public class Scenarios {
     }).get();
     assert seen.take().getEvent().getEventId().equals(own.get(1).getEventId());
     consumer.stop();
-    System.out.println("all");
+    IO.println("all");
   }
 
   static void projections(KurrentDBProjectionManagementClient manager) throws Exception {
@@ -121,14 +119,14 @@ public class Scenarios {
     manager.disable(name).get();
     assert manager.list().get().stream().anyMatch(one -> one.getName().equals(name) && one.getStatus().equals("Stopped"));
     manager.delete(name).get();
-    System.out.println("projections");
+    IO.println("projections");
   }
 
   static void redirection(String follower) throws Exception {
     var listed = redirected(follower, to -> KurrentDBPersistentSubscriptionsClient.create(to).listToAll());
     assert listed.stream().anyMatch(info -> info.getGroupName().equals(name));
     redirected(follower, to -> KurrentDBClient.create(to).appendToStream(name + "_redirected", event()));
-    System.out.println("redirection");
+    IO.println("redirection");
   }
 
   /** Given one address, this SDK version reconnects to it, so the caller follows the redirect. */

@@ -13,29 +13,29 @@ interface Probe {
   readonly accepts?: (output: string) => boolean;
 }
 
-const minorOfGo = (text: string): number => Number(/1\.(\d+)/.exec(text)?.[1]);
+/**
+ * Accepts a program from the version `oldest` on, which replaces `%s` in its name. `pattern`
+ * captures the version that the command prints.
+ */
+function atLeast(name: string, oldest: string, command: Probe['command'], pattern = /(\d+(?:\.\d+)*)/): Probe {
+  const accepts = (output: string): boolean =>
+    (pattern.exec(output)?.[1] ?? '0').localeCompare(oldest, 'en', { numeric: true }) >= 0;
+  return { what: name.replace('%s', `${oldest} or later`), command, accepts };
+}
 
 const PROBES = {
   debian: { what: 'Debian, with apt-get', command: ['apt-get', '--version'] },
   root: { what: 'root, with the right to create namespaces', command: ['unshare', '--net', '--mount', 'true'] },
   history: { what: 'the whole git history (git fetch --unshallow)', command: ['git', 'cat-file', '-e', RELEASES[0]] },
-  java: {
-    what: 'Java 25 or later',
-    command: ['java', '--version'],
-    accepts: (output) => Number(/^\S+ (\d+)/.exec(output)?.[1]) >= 25,
-  },
-  maven: { what: 'Maven (Debian: maven)', command: ['mvn', '--version'] },
-  go: {
-    what: `Go ${GO_VERSION} or later`,
-    command: ['go', 'version'],
-    accepts: (output) => minorOfGo(output) >= minorOfGo(GO_VERSION),
-  },
+  java: atLeast('Java %s', '25', ['java', '--version']),
+  maven: atLeast('Maven %s', '3.10', ['mvn', '--version'], /Apache Maven ([\d.]+)/),
+  go: atLeast('Go %s', GO_VERSION, ['go', 'version']),
   openssl: { what: 'OpenSSL (Debian: openssl)', command: ['openssl', 'version'] },
   micromamba: { what: 'micromamba, to install programs from conda-forge', command: ['micromamba', '--version'] },
-  python: { what: 'Python 3 with venv (Debian: python3-venv)', command: ['python3', '-c', 'import ensurepip'] },
-  cc: { what: 'a C compiler (Debian: gcc and libc6-dev)', command: ['cc', '--version'] },
+  python: atLeast('Python %s, with venv', '3.15', ['python3', '-c', 'import ensurepip, sys; print(sys.version)']),
+  cc: atLeast('GCC %s as the C compiler cc', '16', ['cc', '-dM', '-E', '-xc', '/dev/null'], /__GNUC__ (\d+)/),
   devices: { what: 'FUSE and loop devices', command: ['ls', '/dev/fuse', '/dev/loop-control'] },
-  rust: { what: 'Rust, with cargo', command: ['cargo', '--version'] },
+  rust: atLeast('Rust %s, with cargo', '1.100', ['cargo', '--version']),
 } satisfies Record<string, Probe>;
 
 export type Prerequisite = keyof typeof PROBES;

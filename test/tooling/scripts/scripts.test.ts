@@ -11,12 +11,35 @@ const withoutPrograms = (...args: string[]) =>
   spawnSync(process.execPath, args, { cwd: import.meta.dirname, env: { PATH: '' }, encoding: 'utf8' });
 
 it.each([
-  [['prerequisites.ts'], /Debian.*Go .*micromamba.*Java 25.*Python 3.*C compiler.*FUSE.*\n0 passed, 11 failed\n$/s],
+  [
+    ['prerequisites.ts'],
+    /Debian.*Go 1\.27.*micromamba.*Java 25.*Python 3\.15.*GCC 16.*C compiler.*FUSE.*\n0 passed, 11 failed\n$/s,
+  ],
   [['run-long.ts', 'faults', 'chaos-cql'], /Java 25.*Maven.*micromamba.*\n0 passed, 3 failed\n$/s],
 ])('%j names all that is missing', (args, output) => {
   const { status, stdout } = withoutPrograms(...args);
   expect(stdout).toMatch(output);
   expect(status).toBe(1);
+});
+
+it.each([
+  ['java', 'Java 25', 'openjdk 17.0.18 2026-01-20', 'openjdk 25 2025-09-16'],
+  ['mvn', 'Maven 3.10', 'Apache Maven 3.9.11', 'Apache Maven 3.10.3'],
+  ['go', 'Go 1.27', 'go version go1.26.9 linux/amd64', 'go version go1.28.0 linux/amd64'],
+  ['python3', 'Python 3.15', '3.9.18 (main)', '3.15.0 (main)'],
+  ['cc', 'GCC 16', '#define __GNUC__ 12', '#define __GNUC__ 16'],
+  ['cargo', 'Rust 1.100', 'cargo 1.99.0', 'cargo 1.100.1'],
+])('refuses a %s that is older than %s', (program, wanted, older, recent) => {
+  using bin = mkdtempDisposableSync(join(tmpdir(), 'graveyar-versions-'));
+  const missingWith = (version: string): string => {
+    writeFileSync(join(bin.path, program), `#!/bin/sh\necho '${version}'\n`, { mode: 0o755 });
+    const options = { cwd: import.meta.dirname, env: { PATH: bin.path }, encoding: 'utf8' } as const;
+    return spawnSync(process.execPath, ['run-long.ts', 'kurrent', 'power'], options).stdout;
+  };
+  expect(missingWith(older)).toContain(wanted);
+  const others = missingWith(recent);
+  expect(others).toContain('These tests cannot run');
+  expect(others).not.toContain(wanted);
 });
 
 it('lists the parts of the long tier for an unknown one', () => {

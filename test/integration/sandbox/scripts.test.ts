@@ -208,3 +208,9 @@ describe('a fault', () => {
     expect(other?.states).toEqual({ '': '1' });
   });
 });
+
+// Later versions of quickjs-wasi stop at 3,250 levels, where a released projection has gone on.
+it('a script reads data that is nested 5,000 levels deep', async () => {
+  const data = `{"n":7,"deep":${'['.repeat(5_000)}${']'.repeat(5_000)}}`;
+  expect(await values('e.data.n', [{ data }])).toEqual([7]);
+});

@@ -37,7 +37,7 @@ const PATHS = ['package.json', 'src', 'proto', 'operator', 'charts'];
  * The packages that decide a store's files and results. The releases' versions of them are
  * installed as `released-NAME`, so that tests of an upgrade and of the way back use both versions.
  */
-const RESULT_PACKAGES = ['quickjs-wasi', 're2js', 'rocksdb-native'];
+const RESULT_PACKAGES = ['re2js', 'rocksdb-native'];
 /** Where a release has the bundler of its client package. */
 const BUNDLERS: Partial<Record<ReleaseName, string>> = {
   '8288002e': 'test/tooling/client-package/bundle.ts',

@@ -11,11 +11,14 @@ import { scratchDatabase } from '../../lib/scratch.ts';
 import type { MoveContext } from './move.ts';
 import type { MoveCheckpoint } from './move-checkpoint.ts';
 
+/** A hash must not be the row id, because `run` throws on Node 26 if that is no safe integer. */
+const TABLES = `
+  CREATE TABLE ids (hash INTEGER PRIMARY KEY) WITHOUT ROWID;
+  CREATE TABLE heads (hash INTEGER PRIMARY KEY, revision INTEGER) WITHOUT ROWID`;
+
 export class DryCopy implements EventSink {
   readonly #move: MoveContext;
-  readonly #database = scratchDatabase(
-    'CREATE TABLE ids (hash INTEGER PRIMARY KEY); CREATE TABLE heads (hash INTEGER PRIMARY KEY, revision INTEGER)',
-  );
+  readonly #database = scratchDatabase(TABLES);
   readonly #addId: StatementSync = this.#database.prepare('INSERT OR IGNORE INTO ids VALUES (?)');
   readonly #head: StatementSync = this.#database.prepare('SELECT revision FROM heads WHERE hash = ?');
   readonly #setHead: StatementSync = this.#database.prepare('REPLACE INTO heads VALUES (?, ?)');

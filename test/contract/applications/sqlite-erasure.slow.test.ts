@@ -82,6 +82,8 @@ it.each([
     db.exec(`insert into notes values ${rows.join()}; insert into words values ${rows.join()}`);
   }
   db.exec('delete from words where rowid <= 2000; delete from notes where rowid <= 2000');
+  // FTS5 has left a last row id that is no safe integer, at which `run` throws on Node 26.
+  db.exec('insert into notes values (null)');
   await client.eraseStream('ann', WHY);
   await model().run(ONCE);
   if (warns) expect(warnings).toEqual([expect.stringMatching(/"words".*secure-delete/)]);

@@ -4,7 +4,17 @@
  * types below `node_modules`, so the cache cannot be there.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join, relative } from 'node:path';
 import { ROOT } from '../../tooling/source-tree.ts';
 
@@ -70,6 +80,7 @@ function unpack(name: ReleaseName, root: string): void {
     const archive = execFileSync('git', ['archive', name, ...paths], { cwd: ROOT, maxBuffer: 256 * 2 ** 20 });
     execFileSync('tar', ['-x', '-C', staging], { input: archive });
     linkResultPackages(staging);
+    mendDryCopy(staging);
     if (name === '5c81a1b') replaceReflection(staging);
     if (bundler !== undefined) bundleClient(staging, bundler);
     renameSync(staging, root);
@@ -86,6 +97,14 @@ function linkResultPackages(root: string): void {
   mkdirSync(folder);
   for (const name of RESULT_PACKAGES) {
     symlinkSync(relative(folder, join(ROOT, 'node_modules', `released-${name}`)), join(folder, name));
+  }
+}
+
+/** On Node 26, the temporary tables of an import from a store need the mend of 0.8.0. */
+function mendDryCopy(root: string): void {
+  for (const file of globSync('src/**/dry-copy.ts', { cwd: root })) {
+    const text = readFileSync(join(root, file), 'utf8');
+    writeFileSync(join(root, file), text.replaceAll(/\(hash INTEGER PRIMARY KEY.*?\)/g, '$& WITHOUT ROWID'));
   }
 }
 

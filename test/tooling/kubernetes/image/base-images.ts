@@ -3,10 +3,11 @@
  * and npm. Debian comes from the mirror of this machine's apt, through debootstrap; Node from
  * node_modules; npm from this machine. They are built once, and their names contain the versions.
  */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { defined } from '../../../../src/lib/assert.ts';
 import { ROOT } from '../../source-tree.ts';
 import type { Buildah } from './buildah.ts';
 import { runCommand } from './buildah.ts';
@@ -21,7 +22,7 @@ export interface BaseImages {
 
 const SUITE = 'bookworm';
 /** Increase it with every change of this file that affects the images. */
-const VERSION = 1;
+const VERSION = 2;
 /** Folders that an image does not need. */
 const LEFT_OUT = [
   'usr/share/doc',
@@ -59,6 +60,9 @@ async function addNode(buildah: Buildah, { base, build }: BaseImages, npm: strin
   const local = join(scratch, 'usr', 'local');
   mkdirSync(join(local, 'bin'), { recursive: true });
   cpSync(join(ROOT, 'node_modules', 'node', 'bin', 'node'), join(local, 'bin', 'node'));
+  // Node needs this library. The base must lack it, as the official one does.
+  const libatomic = execFileSync('dpkg', ['--listfiles', 'libatomic1'], { encoding: 'utf8' }).match(/.*\.so\.1$/m)?.[0];
+  cpSync(defined(libatomic, 'libatomic'), join(scratch, 'usr', 'lib', 'libatomic.so.1'), { dereference: true });
   cpSync(npm, join(local, 'lib', 'node_modules', 'npm'), { recursive: true });
   symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', join(local, 'bin', 'npm'));
   await buildah.layer(build, base, scratch);

@@ -39,6 +39,8 @@ export async function startSoakCluster(directory: string): Promise<SoakCluster> 
   const caFile = `${tls}/ca.crt`;
   writeFileSync(`${archive}.key`, 'a1'.repeat(32));
   const members = await startCluster(directory, 3, {
+    // On Node 26, KurrentDB's client cannot use TLS with an IP address.
+    host: 'localhost',
     flags: [
       ...['--tls-certificate', `${tls}/tls.crt`, '--tls-key', `${tls}/tls.key`, '--tls-authority', caFile],
       ...['--peer-tls-certificate', `${tls}/tls.crt`, '--peer-tls-key', `${tls}/tls.key`],

@@ -27,10 +27,11 @@ export class ClusterNode {
     dataDirectory: string,
     flags: () => readonly string[],
     environment: Readonly<Record<string, string>> = {},
+    host = '127.0.0.1',
   ) {
     this.name = name;
     this.#environment = environment;
-    this.address = `127.0.0.1:${ports[0]}`;
+    this.address = `${host}:${ports[0]}`;
     this.peerAddress = `127.0.0.1:${ports[1]}`;
     this.dataDirectory = dataDirectory;
     this.#flags = flags;
@@ -133,6 +134,8 @@ export interface ClusterOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** The program, if it is not this checkout's: the `main` of a release. */
   readonly main?: string;
+  /** A name of 127.0.0.1, which the members advertise to clients. */
+  readonly host?: string;
   /** Options for every client. */
   readonly client?: ClientOptions;
 }
@@ -144,16 +147,17 @@ export interface ClusterOptions {
 export async function startCluster(
   directory: string,
   count = 3,
-  { flags = [], client = {}, environment = {}, main = MAIN }: ClusterOptions = {},
+  { flags = [], client = {}, environment = {}, main = MAIN, host }: ClusterOptions = {},
 ): Promise<ClusterProcesses> {
   const ports = await freePairs(count);
   const nodes: ClusterNode[] = ports.map((pair, at) => {
     const name = `node-${at + 1}`;
     const all = (): string[] => [
       ...['--initial-members', nodes.map((node) => `${node.name}=${node.peerAddress}`).join(',')],
+      ...(host === undefined ? [] : ['--advertise-client', `${host}:${pair[0]}`]),
       ...(typeof flags === 'function' ? flags(name) : flags),
     ];
-    return new ClusterNode(name, pair, join(directory, name), all, environment);
+    return new ClusterNode(name, pair, join(directory, name), all, environment, host);
   });
   for (const node of nodes) node.main = main;
   return startAll(new ClusterProcesses(directory, nodes, client));

@@ -114,6 +114,11 @@ export async function buildDeepStore(dataDirectory: string, options: DeepStoreOp
     await appendOrders(client, 0, size * APPENDS);
     await after?.(client);
     await untilIndexed(client);
+    // An index is ready a little before its end, and so perhaps before its second run.
+    await eventually('the orders in each index', async () => {
+      const { indexes } = await client.indexes.list();
+      return indexes.every(({ state, end }) => state === 'off' || end >= size * APPENDS * APPEND_EVENTS);
+    });
   } finally {
     client.close();
     await server.stop();

@@ -10,7 +10,7 @@ import { ROOT } from '../../tooling/source-tree.ts';
 const MODULE = join(ROOT, 'src', 'server', 'resources', 'tune-v8.ts');
 
 /**
- * Allocates 1 GiB of buffers, of which 1 MiB is in use at a time, next to 60 MB of live objects.
+ * Allocates 8 GiB of buffers, of which 1 MiB is in use at a time, next to 60 MB of live objects.
  * Prints the number of full garbage collections.
  */
 const PROGRAM = `
@@ -23,7 +23,7 @@ const observer = new PerformanceObserver((list) => {
 });
 observer.observe({ entryTypes: ['gc'] });
 const inUse = Array.from({ length: 16 });
-for (let made = 0; made < 16_384; made++) {
+for (let made = 0; made < 131_072; made++) {
   inUse[made % 16] = Buffer.alloc(65_536, made);
   if (made % 16 === 0) await setImmediate();
 }
@@ -31,7 +31,7 @@ await setImmediate();
 console.log(objects.length === 500_000 && inUse.length === 16 ? marked : 'lost');
 `;
 
-test('a server collects its heap when the heap has grown, not after every 64 MiB of buffers', () => {
+test('a server collects its heap when the heap has grown, not whenever buffers have been added', () => {
   const before = majorCollections('');
   const after = majorCollections(`import { tuneV8 } from ${JSON.stringify(MODULE)}; tuneV8(Infinity);`);
   expect(before, 'with the defaults of V8').toBeGreaterThanOrEqual(5);

@@ -15,10 +15,10 @@ ARG BASE_IMAGE=debian:bookworm-slim
 # data directory that does not belong to root.
 FROM ${BUILD_IMAGE} AS system
 RUN apt-get update \
-  && apt-get install --yes --no-install-recommends libatomic1 \
+  && apt-get install --yes --no-install-recommends binutils libatomic1 \
   && mkdir -p /system/usr/local/bin /volume/data \
   && cp --parents --no-dereference /usr/lib/*-linux-gnu/libatomic.so.1* /system/ \
-  && cp /usr/local/bin/node /system/usr/local/bin/node \
+  && strip --strip-debug -o /system/usr/local/bin/node /usr/local/bin/node \
   && ln --symbolic /app/dist/src/main.js /system/usr/local/bin/graveyar
 
 # Stages that run Node use the builder's own platform, because Node may crash or hang under QEMU.
@@ -44,14 +44,14 @@ RUN node src/build/stamp-commit.ts "${COMMIT}"
 FROM --platform=${BUILDPLATFORM:-linux/amd64} ${BUILD_IMAGE} AS dependencies
 WORKDIR /app
 COPY package.json package-lock.json ./
-# Native modules come with prebuilt binaries, so nothing is compiled. Binaries for other platforms,
-# type declarations and source maps are removed.
+# Native modules come with prebuilt binaries, so nothing is compiled. Binaries for other platforms and
+# for the runtime Bare are removed, and so are TypeScript files and source maps.
 ARG TARGETARCH
 RUN npm ci --omit=dev --ignore-scripts \
   && own="linux-$(echo "${TARGETARCH:-amd64}" | sed s/amd64/x64/)" \
   && test -d "node_modules/rocksdb-native/prebuilds/$own" \
   && find node_modules -path '*/prebuilds/*' -prune ! -name "$own" -exec rm -r {} + \
-  && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.cts' -o -name '*.d.mts' -o -name '*.map' \) -delete
+  && find node_modules -type f \( -name '*.bare' -o -name '*.ts' -o -name '*.[cm]ts' -o -name '*.map' \) -delete
 
 FROM ${BASE_IMAGE}
 WORKDIR /app

@@ -81,7 +81,9 @@ it('is clean under publint and attw', async () => {
 describe.each(VERSIONS)('on Node %s', (version) => {
   it('runs an application on the test store, which writes no file', async () => {
     const permission = version === OLDEST ? '--experimental-permission' : '--permission';
-    expect(await node(version, permission, '--allow-fs-read=*', 'main.mjs')).toBe(OUTPUT);
+    // The test store listens on a port, which only Node 26 restricts.
+    const network = version === NEWEST ? ['--allow-net'] : [];
+    expect(await node(version, permission, ...network, '--allow-fs-read=*', 'main.mjs')).toBe(OUTPUT);
   });
 
   it('runs a server projection in the test store, in TypeScript if Node can', async () => {

@@ -30,7 +30,7 @@ export const MOVED_BYTES = 128 * 1024;
 /** A batch of this weight is sent at once, so that the receiver can begin. */
 const BATCH_WEIGHT = 256;
 
-type Post = (batch: MessageBatch, moved: readonly Transferable[]) => void;
+type Post = (batch: MessageBatch, moved: Transferable[]) => void;
 type Scheduler = (flush: () => void) => void;
 
 /** The sending side of a link. */

@@ -84,7 +84,7 @@ export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
 function linkToMain(port: MessagePort, { backlog }: WorkerSetup): WorkerLink<ToMain> {
   return new WorkerLink(
     (batch, moved) => {
-      port.postMessage(batch, [...moved]);
+      port.postMessage(batch, moved);
       awaitMain(backlog, batch.weight);
     },
     (flush) => void yieldToEventLoop().then(flush),

@@ -111,20 +111,27 @@ export async function buildDeepStore(dataDirectory: string, options: DeepStoreOp
     await server.start();
     await client.indexes.create('customer', { data: 'customer' });
     await before?.(client);
-    await appendOrders(client, 0, size * APPENDS);
+    for (let run = 0; run < 2 * size; run += 1) await appendRun(client, run);
     await after?.(client);
     await untilIndexed(client);
-    // An index is ready a little before its end, and so perhaps before its second run.
-    await eventually('the orders in each index', async () => {
-      const { indexes } = await client.indexes.list();
-      return indexes.every(({ state, end }) => state === 'off' || end >= size * APPENDS * APPEND_EVENTS);
-    });
   } finally {
     client.close();
     await server.stop();
   }
   await deepen(dataDirectory, 16 * size);
   await assertRuns(dataDirectory);
+}
+
+/**
+ * Appends enough orders for a run of the index `customer`, and waits until it is stored. Without
+ * that wait, a builder that lags takes later orders into this run, and leaves too few for the next.
+ */
+async function appendRun(client: GraveyarClient, run: number): Promise<void> {
+  const storedBytes = async (): Promise<number> =>
+    (await client.indexes.list()).indexes.find(({ name }) => name === 'customer')?.bytes ?? 0;
+  const before = await storedBytes();
+  await appendOrders(client, (run * APPENDS) / 2, ((run + 1) * APPENDS) / 2);
+  await eventually(`run ${run} of the index`, async () => (await storedBytes()) > before);
 }
 
 /** Creates the data directory of a single server without events. */

@@ -56,13 +56,16 @@ async function huntWithTest(
   { file, test }: { file: string; test: string },
   env: NodeJS.ProcessEnv,
 ): Promise<HuntResult> {
-  const args = ['node_modules/vitest/vitest.mjs', 'run', '--config=test/vitest.config.ts', '--reporter=tap-flat'];
+  // TAP shows a test whose setup failed as skipped. The other reporter writes the cause to stderr.
+  const reporters = ['--reporter=tap-flat', '--reporter=minimal'];
+  const args = ['node_modules/vitest/vitest.mjs', 'run', '--config=test/vitest.config.ts', ...reporters];
   const options = { cwd: ROOT, env, timeout: TIMEOUT_MILLIS };
-  const { stdout } = await run(process.execPath, [...args, `test/${file}`, '-t', test], options).catch(
-    (error: unknown) => error as { stdout: string },
+  const { stdout, stderr } = await run(process.execPath, [...args, `test/${file}`, '-t', test], options).catch(
+    (error: unknown) => error as { stdout: string; stderr: string },
   );
   const [, message = ''] = /^not ok .*? > (.*?)( # time.*)?$/m.exec(stdout) ?? [];
-  return { caught: message.includes(test), seeds: 0, events: 0, message };
+  const [, cause = ''] = /^(\w*Error: .*)$/m.exec(stderr) ?? [];
+  return { caught: message.includes(test), seeds: 0, events: 0, message: message || cause };
 }
 
 /** Formats a row as a Markdown table row. */

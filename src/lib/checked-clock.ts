@@ -74,10 +74,19 @@ export class CheckedClock implements Clock {
     this.#others.set(id, { offset, isShared: isNear(micros, this.nowMicros()), counts: true });
   }
 
-  /** Compares the system clock with the clocks of these voters, and forgets all others. */
+  /** Forgets the times of members that were removed. */
+  forget(ids: readonly number[]): void {
+    for (const id of ids) this.#others.delete(id);
+  }
+
+  /**
+   * Compares the system clock with the clocks of these voters. The times of learners are kept,
+   * because a promotion may enlarge the majority before the new voter reports again.
+   */
   compare(voters: readonly number[]): void {
-    for (const id of this.#others.keys()) if (!voters.includes(id)) this.#others.delete(id);
-    const offsets = [...this.#others.values()].flatMap(({ offset, counts }) => (counts ? offset : []));
+    const offsets = [...this.#others].flatMap(([id, { offset, counts }]) =>
+      counts && voters.includes(id) ? offset : [],
+    );
     offsets.sort((a, b) => a - b);
     const half = Math.floor(voters.length / 2);
     this.#bounds = { lowest: offsets.at(-1 - half) ?? -Infinity, highest: offsets.at(half) ?? Infinity };

@@ -86,11 +86,13 @@ export class RollbackDetector {
    * configuration change.
    */
   configured(): void {
-    const { driver, records, reports } = this.#parts;
+    const { driver, records, reports, clock } = this.#parts;
     const ids = memberIds(driver.configuration.confState);
     // This configuration may be outdated and lack members that this one already knows. So forget
     // only members that a configuration change removes.
-    records.forget([...this.#members].filter((id) => !ids.has(id)));
+    const removed = [...this.#members].filter((id) => !ids.has(id));
+    records.forget(removed);
+    clock.forget(removed);
     this.#members = ids;
     reports.keepOnly(ids);
     this.#parts.contacts.keepOnly(ids);

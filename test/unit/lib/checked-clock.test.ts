@@ -87,6 +87,18 @@ it('learners and removed members do not count', () => {
   expect(shows()).toBe(DAY_SECONDS);
 });
 
+it.each([
+  ['a learner', [], 0],
+  ['a member that was removed before', [4], DAY_SECONDS],
+])('when %s becomes the fourth voter, forgetting %j, a wrong clock shows %d s', (_, removed, shown) => {
+  const { clock, set, hear, shows } = member([1, 2, 3]);
+  set(DAY_SECONDS);
+  for (const id of [2, 3, 4]) hear(id, 0);
+  clock.forget(removed);
+  clock.compare([1, 2, 3, 4]);
+  expect(shows()).toBe(shown);
+});
+
 it.each([DAY_SECONDS, -DAY_SECONDS])(
   'catches a jump of %d s at its first reading, long after the last answer',
   (jump) => {

@@ -68,7 +68,18 @@ export function readModels(world: World): Feature {
           return '';
         },
       },
-      'pause the read model': { weight: 0.7, run: async () => (instance === null ? null : close().then(() => '')) },
+      'pause the read model': {
+        weight: 0.7,
+        async run() {
+          // If a pause needed an earlier start, it would seldom meet other rare operations.
+          if (instance === null) {
+            await model.run({ untilCaughtUp: true });
+            start();
+          }
+          await close();
+          return '';
+        },
+      },
     },
 
     async check() {

@@ -55,6 +55,7 @@ const SHOWN = {
   '5e7bbda1': '0.5.0',
   '24eac4b2': '0.6.0',
   f37e2640: '0.7.0',
+  '5ead360f': '0.8.0',
 };
 
 async function upgradeOneByOne(release: keyof typeof SHOWN): Promise<void> {

@@ -18,7 +18,7 @@ import {
 import { join, relative } from 'node:path';
 import { ROOT } from '../../tooling/source-tree.ts';
 
-/** The commits that were released, oldest first. The last six are versions 0.2.0 to 0.7.0. */
+/** The commits that were released, oldest first. The last seven are versions 0.2.0 to 0.8.0. */
 export const RELEASES = [
   '5c81a1b',
   '0e67bb42',
@@ -28,8 +28,12 @@ export const RELEASES = [
   '5e7bbda1',
   '24eac4b2',
   'f37e2640',
+  '5ead360f',
 ] as const;
 export type ReleaseName = (typeof RELEASES)[number];
+
+/** The release whose programs keep working, and beside whose members this version runs. */
+export const LAST_RELEASE = '5ead360f' satisfies ReleaseName;
 
 /** The files of a release. */
 export interface Release {
@@ -44,8 +48,8 @@ export interface Release {
 const CACHE = join(ROOT, '.cache', 'releases');
 const PATHS = ['package.json', 'src', 'proto', 'operator', 'charts'];
 /**
- * The packages that decide a store's files and results. The releases' versions of them are
- * installed as `released-NAME`, so that tests of an upgrade and of the way back use both versions.
+ * The packages that decide a store's files and results. The versions that releases before 0.8.0
+ * had are installed as `released-NAME`, so that those releases write their real files.
  */
 const RESULT_PACKAGES = ['re2js', 'rocksdb-native'];
 /** Where a release has the bundler of its client package. */
@@ -56,6 +60,7 @@ const BUNDLERS: Partial<Record<ReleaseName, string>> = {
   '5e7bbda1': 'src/build/client-package/bundle.ts',
   '24eac4b2': 'src/build/client-package/bundle.ts',
   f37e2640: 'src/build/client-package/bundle.ts',
+  '5ead360f': 'src/build/client-package/bundle.ts',
 };
 
 /** Unpacks a release unless it is in the cache. Safe for several processes at once. */
@@ -79,8 +84,10 @@ function unpack(name: ReleaseName, root: string): void {
     const paths = bundler === undefined ? PATHS : [...PATHS, 'docs', 'test/tooling', 'tsconfig.json'];
     const archive = execFileSync('git', ['archive', name, ...paths], { cwd: ROOT, maxBuffer: 256 * 2 ** 20 });
     execFileSync('tar', ['-x', '-C', staging], { input: archive });
-    linkResultPackages(staging);
-    mendDryCopy(staging);
+    if (RELEASES.indexOf(name) < RELEASES.indexOf('5ead360f')) {
+      linkResultPackages(staging);
+      mendDryCopy(staging);
+    }
     if (name === '5c81a1b') replaceReflection(staging);
     if (bundler !== undefined) bundleClient(staging, bundler);
     renameSync(staging, root);

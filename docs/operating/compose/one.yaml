@@ -2,7 +2,7 @@
 name: graveyar
 services:
   store:
-    image: graveyar_db:0.8.0
+    image: graveyar_db:0.9.0
     command: [serve, --insecure, --web-hosts, store]
     ports: ['127.0.0.1:4000:4000', '127.0.0.1:4001:4001']
     volumes: ['data:/data']

@@ -1,7 +1,7 @@
 # One server on one ScyllaDB node, for development. Neither has TLS or users, so the ports are open only to this machine.
 name: graveyar-scylla
 x-graveyar: &graveyar
-  image: graveyar_db:0.8.0
+  image: graveyar_db:0.9.0
   environment:
     GRAVEYAR_CQL_CONTACT_POINTS: database:9042
     GRAVEYAR_CQL_DATACENTER: datacenter1

@@ -1,7 +1,7 @@
 # Three members for development. They have no TLS and no users, so their ports are open only to this machine.
 name: graveyar-cluster
 x-member: &member
-  image: graveyar_db:0.8.0
+  image: graveyar_db:0.9.0
   environment:
     GRAVEYAR_INITIAL_MEMBERS: node-1=node-1:4002,node-2=node-2:4002,node-3=node-3:4002
   restart: unless-stopped

@@ -1,7 +1,7 @@
 /**
  * Prometheus metrics of the operator. Implements the observers of the other folders.
  */
-import { Counter, Gauge, Histogram } from 'prom-client';
+import { Counter, Gauge, Histogram } from '@prometheus-io/client';
 import { METRIC_PREFIX, MetricsRegistry, SECONDS_BUCKETS } from '../src/telemetry/metrics/metrics-registry.ts';
 import type { ClusterCondition } from './api/cluster-status.ts';
 import type { ControllerObserver } from './controller/controller.ts';

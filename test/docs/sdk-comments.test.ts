@@ -1,6 +1,6 @@
 // The examples in the comments of the SDK compile, as an application would compile them.
 import { join } from 'node:path';
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { expect, it } from 'vitest';
 import { listFiles, ROOT } from '../tooling/source-tree.ts';
 import { parseSource, visit } from '../tooling/syntax-trees.ts';

@@ -8,7 +8,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import type { DescriptorProto, EnumDescriptorProto } from '@bufbuild/protobuf/wkt';
 import { Command } from 'commander';
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { vi } from 'vitest';
 import { runCli } from '../support/run-cli.ts';
 

@@ -1,5 +1,5 @@
 // Where comments must be, and how wide they may be.
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { describe, expect, it } from 'vitest';
 import { findAll, productSources, sources } from './sources.ts';
 

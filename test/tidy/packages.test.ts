@@ -1,6 +1,6 @@
 // Which packages the project uses, and which files may import them.
 import { readFileSync } from 'node:fs';
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { describe, expect, it } from 'vitest';
 import { OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { isProjectFile, operatorSources, productSources, ROOT, sources } from './sources.ts';
@@ -40,11 +40,7 @@ describe('packages', () => {
   });
 
   it('are pinned to exact versions', () => {
-    const versions = Object.entries(allPackages).flatMap(([name, version]) =>
-      version.startsWith('file:')
-        ? Object.entries(manifestIn(version.slice('file:'.length))['optionalDependencies'] ?? {})
-        : [[name, version] as const],
-    );
+    const versions = Object.entries(allPackages);
     expect(versions.filter(([, version]) => !/^(npm:[\w-]+@)?\d+\.\d+\.\d+$/.test(version))).toEqual([]);
   });
 });

@@ -2,7 +2,7 @@
  * The project's files and the syntax trees of its TypeScript, read once for all tidy tests that
  * share a worker. Must not know any rule.
  */
-import type ts from 'typescript';
+import type ts from 'typescript-6';
 import { listFiles } from '../tooling/source-tree.ts';
 import { parseSource, visit } from '../tooling/syntax-trees.ts';
 import type { SourceFile } from '../tooling/syntax-trees.ts';

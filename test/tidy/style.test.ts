@@ -1,5 +1,5 @@
 // One way to name constants and limits, and one form for what can be written in several.
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { describe, expect, it } from 'vitest';
 import { findAll, productSources, sources } from './sources.ts';
 

@@ -1,7 +1,7 @@
 // What tests may do. A test that depends on the platform may use `skipIf` or `runIf`; CI fails if
 // that skips it.
 import { readFileSync } from 'node:fs';
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { describe, expect, it } from 'vitest';
 import { longParts, QUICK_TASKS, systemTasks } from '../tooling/scripts/commands.ts';
 import { NEEDS_OUTSIDE_DATA } from '../tooling/scripts/steps.ts';

@@ -1,5 +1,5 @@
 // The product takes time and random numbers from ports, so that simulations can replace them.
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { describe, expect, it } from 'vitest';
 import { findAll, productSources } from './sources.ts';
 

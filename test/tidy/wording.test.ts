@@ -1,5 +1,5 @@
 // Programs read fields, and people read messages. So no code searches a message for our own words.
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { expect, it } from 'vitest';
 import { findAll, productSources } from './sources.ts';
 

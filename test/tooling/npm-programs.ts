@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { cacheDirectory, createOnce } from './kubernetes/go-programs.ts';
 
 const VERSIONS = {
-  '@event-driven-io/emmett-postgresql': '0.42.0',
+  '@event-driven-io/emmett-postgresql': '0.42.5',
   azurite: '3.38.0',
   npm: '12.2.3',
   verdaccio: '6.10.4',

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import ts from 'typescript';
+import ts from 'typescript-6';
 import { ROOT } from './source-tree.ts';
 
 export interface SourceFile {

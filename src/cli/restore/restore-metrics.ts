@@ -5,7 +5,7 @@
  * Invariant: a restore that stands still is only reported here, never ended. Requests to the
  * archive have their own deadlines, and a process cannot exit while its disk hangs.
  */
-import { Gauge, Registry } from 'prom-client';
+import { Gauge, Registry } from '@prometheus-io/client';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -1,7 +1,7 @@
 /**
  * Metrics of the continuous archive. Every member has them, and all are 0 without an archive.
  */
-import { Gauge } from 'prom-client';
+import { Gauge } from '@prometheus-io/client';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Metrics of the API layer: calls by method and code, their duration, and calls in flight.
  */
-import { Counter } from 'prom-client';
+import { Counter } from '@prometheus-io/client';
 import type { CallObserver } from '../call-observer.ts';
 import type { HistogramSeries, NumberSeries } from './fast-metrics.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';

@@ -2,8 +2,8 @@
  * Metrics of a cluster member: role, elections, duration of log syncs and of applying, snapshots,
  * disk stalls.
  */
-import { Counter, Gauge } from 'prom-client';
-import type { Registry } from 'prom-client';
+import { Counter, Gauge } from '@prometheus-io/client';
+import type { Registry } from '@prometheus-io/client';
 import type { ClusterObserver } from '../cluster-observer.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';

@@ -1,7 +1,7 @@
 /**
  * Metrics of consumer groups. Only the leader has them.
  */
-import { Counter, Gauge } from 'prom-client';
+import { Counter, Gauge } from '@prometheus-io/client';
 import type { GroupStats } from '../../domain/consumer-group.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';

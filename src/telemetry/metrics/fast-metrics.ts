@@ -1,6 +1,6 @@
 /**
  * Metrics of what happens with every append and every call. An update adds to plain numbers, and
- * the text is made when the metrics are printed. An update of prom-client finds its numbers by a
+ * the text is made when the metrics are printed. An update in the library finds its numbers by a
  * hash of the labels, which takes twenty times as long.
  */
 

@@ -1,7 +1,7 @@
 /**
  * Metrics of this member's indexes. An index that is off has none.
  */
-import { Gauge } from 'prom-client';
+import { Gauge } from '@prometheus-io/client';
 import { isStoreError } from '../../domain/errors.ts';
 import type { IndexStatus } from '../../domain/query/index-definition.ts';
 import type { Clock } from '../../lib/clock.ts';

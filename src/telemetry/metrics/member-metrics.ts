@@ -2,7 +2,7 @@
  * Reports which members answer and keep up. Prometheus's own metric `up` has no series for a member
  * whose pod is gone.
  */
-import { Gauge } from 'prom-client';
+import { Gauge } from '@prometheus-io/client';
 import { SEEDING, STUCK_CAUSES } from '../../domain/stuck-member.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';

@@ -1,7 +1,7 @@
 /**
  * Metrics of the process's memory budget: the usage and the limit of each account.
  */
-import { Counter, Gauge } from 'prom-client';
+import { Counter, Gauge } from '@prometheus-io/client';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 

@@ -1,8 +1,8 @@
 /**
- * The Prometheus registry: the only file that configures prom-client. It includes process metrics
+ * The Prometheus registry: the only file that configures the library. It includes process metrics
  * (memory, CPU, event loop lag, GC). The store's own gauges are read at each scrape.
  */
-import { collectDefaultMetrics, Counter, Gauge, Registry } from 'prom-client';
+import { collectDefaultMetrics, Counter, Gauge, Registry } from '@prometheus-io/client';
 import { taskFailures } from '../keep-trying.ts';
 import { FastMetric, HistogramSeries, NumberSeries } from './fast-metrics.ts';
 import type { Labels } from './fast-metrics.ts';
@@ -13,7 +13,7 @@ export const METRIC_PREFIX = 'graveyar_';
 /** Buckets for durations, in seconds: from the sync of a fast disk to the timeouts of callers. */
 export const SECONDS_BUCKETS = [0.0005, 0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10];
 
-/** prom-client names three gauges like counters. Without a type, Prometheus accepts the names. */
+/** The library names three gauges like counters. Without a type, Prometheus accepts the names. */
 const MISNAMED_GAUGES = /^(# TYPE nodejs_active_\w+_total) gauge$/gm;
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Metrics of server projections. Only the leader has them.
  */
-import { Gauge } from 'prom-client';
+import { Gauge } from '@prometheus-io/client';
 import type { ProjectionGauges } from '../../domain/server-projection.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';

@@ -2,7 +2,7 @@
  * Metrics of subscriptions: their number, the length of the longest live queue, and how often
  * consumers fell behind.
  */
-import { Counter, Gauge } from 'prom-client';
+import { Counter, Gauge } from '@prometheus-io/client';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 import type { SubscriptionObserver } from '../subscription-observer.ts';

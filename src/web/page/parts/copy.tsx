@@ -9,7 +9,7 @@ import { useSession } from '../core/rights.ts';
 import { Dialog } from './dialog.tsx';
 
 const DEFAULT_ADDRESS = '127.0.0.1:4000';
-const ALIAS = `alias graveyar="'$PWD/node_modules/.bin/node' '$PWD/src/main.ts'"`;
+const ALIAS = `alias graveyar="node '$PWD/src/main.ts'"`;
 
 /** A button that copies a text, and says so until it loses the focus. */
 export function CopyButton({ label, text }: { label: string; text: () => string }): VNode {

@@ -1,5 +1,5 @@
-// Metrics that are updated with every append look like those of prom-client.
-import { Counter, Histogram, Registry } from 'prom-client';
+// Metrics that are updated with every append look like those of the Prometheus client.
+import { Counter, Histogram, Registry } from '@prometheus-io/client';
 import { expect, it } from 'vitest';
 import { FastMetric, HistogramSeries, NumberSeries } from '../../../../src/telemetry/metrics/fast-metrics.ts';
 

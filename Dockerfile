@@ -11,8 +11,8 @@
 ARG BUILD_IMAGE=node:26-bookworm-slim
 ARG BASE_IMAGE=debian:bookworm-slim
 
-# What BASE_IMAGE lacks: libatomic (for Node and the RocksDB binding), Node, the command graveyar, and a
-# data directory that does not belong to root.
+# What BASE_IMAGE lacks: Node with its libatomic, the command graveyar, and a data directory that does
+# not belong to root.
 FROM ${BUILD_IMAGE} AS system
 RUN apt-get update \
   && apt-get install --yes --no-install-recommends binutils libatomic1 \

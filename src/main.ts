@@ -1,15 +1,15 @@
 #!/usr/bin/env node
 /**
  * Entry point of the `graveyar` command. Passes the process's streams and signals to the program
- * and exits with its exit code. Its static imports must load on Node 20.19.
+ * and exits with its exit code. Its static imports must parse on an old Node, or the check of the
+ * version would not run.
  */
+import './cli/start/required-node.js';
 import { isatty } from 'node:tty';
 import { loadProgram } from './cli/start/load-program.ts';
-import { ensureRecentNode } from './cli/start/required-node.ts';
 import { EXIT } from './exit/exit-code.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
 
-await ensureRecentNode();
 // Before the program is loaded: restarting after that takes several times as long.
 if (process.argv[2] === 'serve') (await import('./server/resources/start-settings.ts')).restartWithSettings(null);
 // Before there are signal handlers: a signal in the meantime ends the process.

@@ -78,8 +78,7 @@ type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 type Project = Options & { name: string; include: string[] };
 
 function project(name: string, options: Options = {}): Project {
-  const forks: Options = { pool: 'forks', globalSetup: ['test/tooling/native-libraries.ts'] };
-  return { include: files[name] ?? [], ...forks, ...options, name };
+  return { include: files[name] ?? [], pool: 'forks', ...options, name };
 }
 
 /**

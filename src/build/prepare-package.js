@@ -1,6 +1,7 @@
 // The script `prepare`: builds `dist` whenever npm makes a package of this folder, which it also
 // does to install from a git URL. It is written in JavaScript, because Node strips no types
 // below `node_modules`.
+import '../cli/start/required-node.js';
 import { execFileSync } from 'node:child_process';
 import { existsSync, lstatSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs';
 import { join, sep } from 'node:path';

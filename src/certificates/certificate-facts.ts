@@ -69,7 +69,7 @@ function nameIn(distinguishedName: string | undefined): string | null {
 
 function purposeOf(certificate: X509Certificate): string {
   if (certificate.ca) return 'authority';
-  // These are the extended usages. `toLegacyObject` crashes Node 24 on a non-NIST curve.
+  // These are the extended usages.
   const usages = certificate.keyUsage as readonly string[] | undefined;
   if (usages === undefined) return 'any';
   const isClient = usages.includes(KEY_USAGES.clientAuth);

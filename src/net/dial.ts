@@ -11,7 +11,6 @@ import type { Socket } from 'node:net';
 import { yieldToEventLoop } from '../lib/clock.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { onAbort } from '../lib/flow/abort.ts';
-import { withResolvers } from '../lib/with-resolvers.ts';
 import type { HostPort } from './host-port.ts';
 import { resolveHost } from './resolve-host.ts';
 
@@ -77,7 +76,7 @@ class Race {
   readonly #options: DialOptions;
   /** Each attempt with the function that cancels its timer. */
   readonly #attempts = new Map<Socket, CancelTimer>();
-  readonly #settle = withResolvers<Socket>();
+  readonly #settle = Promise.withResolvers<Socket>();
   #next = 0;
   #cancelStagger: CancelTimer = () => undefined;
   /** The first error that is not a timeout. */

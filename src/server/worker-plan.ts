@@ -5,18 +5,10 @@ import { extname } from 'node:path';
 import { formatSize } from '../config/size.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
-import { canMoveSockets } from '../grpc/workers/worker-pool.ts';
 import type { WorkerPlan } from '../grpc/workers/worker-pool.ts';
 import { availableCores } from './resources/available.ts';
 import { MEMORY_LIMIT_MIN, WORKER_BYTES, WORKER_YOUNG_BYTES } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
-
-/** What a process can use. */
-export interface Machine {
-  /** Within the CPU quota of its container. */
-  readonly cores: number;
-  readonly canMoveSockets: () => boolean;
-}
 
 /**
  * These cores are reserved for the main thread, and for the disk, RocksDB and garbage collection.
@@ -31,19 +23,10 @@ const MEMORY_PART = 1 / 8;
  * The number of workers. `setting` is `--workers`; `memory` is that of the process, in bytes.
  * Throws a usage error if the setting cannot be met.
  */
-export function countWorkers(
-  setting: number | 'auto',
-  memory: number,
-  machine: Machine = { cores: availableCores(), canMoveSockets },
-): number {
+export function countWorkers(setting: number | 'auto', memory: number, cores = availableCores()): number {
   const affordable = Math.floor((memory * MEMORY_PART) / WORKER_BYTES);
-  const count = setting === 'auto' ? Math.min(machine.cores - CORES_KEPT, affordable, AUTO_WORKERS_MAX) : setting;
+  const count = setting === 'auto' ? Math.min(cores - CORES_KEPT, affordable, AUTO_WORKERS_MAX) : setting;
   if (count <= 0) return 0;
-  if (!machine.canMoveSockets()) {
-    if (setting === 'auto') return 0;
-    const problem = `Node ${process.version} cannot move sockets between threads`;
-    throw new CommandFailure(`--workers: ${problem}; use the latest Node 26, or --workers 0`, EXIT.usage);
-  }
   const needed = MEMORY_LIMIT_MIN + count * WORKER_BYTES;
   if (memory >= needed) return count;
   const problem = `${count} workers need ${formatSize(needed)} of memory, but the server has ${formatSize(memory)}`;

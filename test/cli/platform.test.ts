@@ -12,7 +12,7 @@ it('serve and check name the cause in one line, and client commands run', { time
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
   const preload = join(path, 'no-addons.cjs');
-  await writeFile(preload, `process.dlopen = () => { throw new Error('libatomic.so.1: No such file or directory'); };`);
+  await writeFile(preload, `process.dlopen = () => { throw new Error('libstdc++.so.6: No such file or directory'); };`);
   await writeFile(join(path, 'identity.json'), '');
   const run = (...args: string[]) => runGraveyar(args, { env: { NODE_OPTIONS: `--require "${preload}"` } });
 
@@ -21,7 +21,9 @@ it('serve and check name the cause in one line, and client commands run', { time
     ['check', path],
   ]) {
     const { code, stderr } = await run(...args);
-    expect(stderr).toMatch(/^graveyar: this machine \(.+\) cannot run the server .*install libatomic1\)\n$/);
+    expect(stderr).toMatch(
+      /^graveyar: this machine \(.+\) cannot run the server .*libstdc\+\+\.so\.6.*container image.*\)\n$/,
+    );
     expect(code).toBe(EXIT.failed);
   }
   expect(['data', 'lock'].filter((name) => existsSync(join(path, name)))).toEqual([]);

@@ -45,7 +45,7 @@ const scratch = await temporaryDirectory();
 const checkout = join(scratch.path, 'Jürgens clone');
 const built = join(checkout, 'docs/.vitepress/dist');
 const served = join(scratch.path, 'served');
-const shell = userShell(process.versions.node, scratch.path);
+const shell = userShell(scratch.path);
 const pages = listFiles().filter((path) => /^docs\/.*\.md$/.test(path));
 
 const pathOf = (page: string): string => page.replace(/^docs\/(README.md$)?/, '').replace(/\.md$/, '.html');

@@ -7,13 +7,11 @@ import * as sdk from '../../src/client/index.ts';
 import { codeBlocks, commandsOf } from '../docs/markdown.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { startPostgres } from '../support/processes/postgres.ts';
-import { checkOutRelease } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { ROOT } from '../tooling/source-tree.ts';
-import { releaseFiles, run, userShell, VERSIONS } from './sources.ts';
-
-const [OLDEST, , NEWEST] = VERSIONS;
+import { releaseFiles, OLD_NODES, oldNodeShell, run, userShell } from './sources.ts';
 
 /** It must end by itself, and print {@link OUTPUT}. */
 const APPLICATION = `
@@ -45,17 +43,16 @@ const installed = join(application, 'node_modules', CLIENT_PACKAGE);
 let tarball: string;
 
 const write = (name: string, text: string): void => writeFileSync(join(application, name), text);
-const node = (version: string, ...args: string[]): Promise<string> =>
-  run(application, userShell(version, scratch.path), 'node', ...args);
-const tool = (name: string, ...args: string[]): Promise<string> =>
-  node(NEWEST, join(ROOT, 'node_modules/.bin', name), ...args);
+const shell = userShell(scratch.path);
+const node = (...args: string[]): Promise<string> => run(application, shell, 'node', ...args);
+const tool = (name: string, ...args: string[]): Promise<string> => node(join(ROOT, 'node_modules/.bin', name), ...args);
 
 /** Installs the package into a new application with this package.json. */
 async function install(folder: string, manifest: object): Promise<void> {
   mkdirSync(folder);
   writeFileSync(join(folder, 'package.json'), JSON.stringify(manifest));
   writeFileSync(join(folder, 'main.mjs'), APPLICATION);
-  await run(folder, userShell(OLDEST, scratch.path), 'npm', 'install', '--engine-strict', tarball);
+  await run(folder, shell, 'npm', 'install', '--engine-strict', tarball);
 }
 
 beforeAll(async () => {
@@ -78,15 +75,18 @@ it('is clean under publint and attw', async () => {
   expect(await tool('attw', tarball, '--no-definitely-typed')).toContain('No problems found');
 });
 
-describe.each(VERSIONS)('on Node %s', (version) => {
+it.each(OLD_NODES)('says at once that Node %s is too old', async (version) => {
+  await expect(run(application, await oldNodeShell(scratch.path, version), 'node', 'main.mjs')).rejects.toThrow(
+    `graveyar-client needs Node 26 or later, but this is Node ${version}`,
+  );
+});
+
+describe('installed', () => {
   it('runs an application on the test store, which writes no file', async () => {
-    const permission = version === OLDEST ? '--experimental-permission' : '--permission';
-    // The test store listens on a port, which only Node 26 restricts.
-    const network = version === NEWEST ? ['--allow-net'] : [];
-    expect(await node(version, permission, ...network, '--allow-fs-read=*', 'main.mjs')).toBe(OUTPUT);
+    expect(await node('--permission', '--allow-net', '--allow-fs-read=*', 'main.mjs')).toBe(OUTPUT);
   });
 
-  it('runs a server projection in the test store, in TypeScript if Node can', async () => {
+  it('runs a server projection in the test store, also in TypeScript', async () => {
     const program = `import { startTestStore } from 'graveyar-client/testing';
       const { client, stop } = await startTestStore();
       const count = (type) => 'fromAll().when({ $init: () => 0, $any: (n' + type + ') => n + 1 })';
@@ -95,8 +95,8 @@ describe.each(VERSIONS)('on Node %s', (version) => {
       console.log((await client.serverProjections.state('count', { atLeast: 0 })).state);
       console.log(await client.serverProjections.create('typed', count(': number')).then(() => 'created', String));
       await stop();`;
-    const output = await node(version, '--input-type=module', '-e', program);
-    expect(output).toMatch(version === OLDEST ? /^1\n.*TypeScript needs Node 22.13/ : /^1\ncreated/);
+    const output = await node('--input-type=module', '-e', program);
+    expect(output).toMatch(/^1\ncreated/);
   });
 
   it('gives import and require the same classes, under their own names', async () => {
@@ -104,7 +104,7 @@ describe.each(VERSIONS)('on Node %s', (version) => {
       const same = Object.entries(require('graveyar-client')).filter(([name, one]) => imported[name] === one);
       console.log(JSON.stringify(same.filter(([name, one]) => (one.name ?? name) === name).map(([name]) => name).sort()));
     })`;
-    expect(JSON.parse(await node(version, '-e', program))).toEqual(Object.keys(sdk).sort());
+    expect(JSON.parse(await node('-e', program))).toEqual(Object.keys(sdk).sort());
   });
 });
 
@@ -113,7 +113,7 @@ it.each(['esm', 'cjs'] as const)('works in a minified bundle of the format %s', 
   const options = { bundle: true, platform: 'node', minify: true, logLevel: 'silent', format, outfile } as const;
   const { warnings } = await build({ ...options, entryPoints: [join(application, 'main.mjs')] });
   expect(warnings).toEqual([]);
-  expect(await node(OLDEST, outfile)).toBe(OUTPUT);
+  expect(await node(outfile)).toBe(OUTPUT);
 });
 
 it('works beside an old grpc-js, even if the application forces it on all packages', async () => {
@@ -135,7 +135,7 @@ it('works beside an old grpc-js, even if the application forces it on all packag
         await import('./main.mjs');
       });
     });`;
-  const output = await run(folder, userShell(NEWEST, scratch.path), 'node', '-e', program);
+  const output = await run(folder, shell, 'node', '-e', program);
   expect(output).toBe(`INVALID_ARGUMENT\nINVALID_ARGUMENT\nnull\n${OUTPUT}`);
 });
 
@@ -172,7 +172,7 @@ it('runs the test kit and a cached decider under Jest, whose tests have a realm 
     }, 60_000);`;
   writeFileSync(join(folder, 'seats.test.js'), program);
   const jest = ['node_modules/.bin/jest', '--json', '--cacheDirectory', join(folder, 'cache')];
-  expect(await run(folder, userShell(NEWEST, scratch.path), 'node', ...jest)).toContain('"numPassedTests":1');
+  expect(await run(folder, shell, 'node', ...jest)).toContain('"numPassedTests":1');
 });
 
 describe('with the tools of a developer', () => {
@@ -194,7 +194,7 @@ describe('with the tools of a developer', () => {
 
   it('tests run under node:test and vitest', async () => {
     write('node.mts', testWith('node:test'));
-    expect(await node(NEWEST, '--test', '--test-reporter=tap', 'node.mts')).toContain('# pass 1');
+    expect(await node('--test', '--test-reporter=tap', 'node.mts')).toContain('# pass 1');
     write('vitest.test.mts', testWith('vitest'));
     expect(await tool('vitest', 'run', '--no-color')).toMatch(/Tests +1 passed/);
   });
@@ -203,7 +203,7 @@ describe('with the tools of a developer', () => {
     const subpaths = Object.keys(ENTRY_POINTS).map((name) => `${CLIENT_PACKAGE}/${name}`.replace(/\/index$/, ''));
     const imports = subpaths.map((name, at) => `export * as subpath${at} from '${name}';`).join('\n');
     write('all.mjs', imports);
-    expect(await node(NEWEST, 'all.mjs')).toBe('');
+    expect(await node('all.mjs')).toBe('');
     const wrong = "// @ts-expect-error\nnew sdk.GraveyarClient('db').append(5, []);";
     for (const name of ['typed.mts', 'typed.cts']) {
       write(name, `${imports}\nimport * as sdk from 'graveyar-client';\n${wrong}\n${testWith('node:test')}`);
@@ -215,12 +215,7 @@ describe('with the tools of a developer', () => {
 
 const MANUALS = [
   ['today', ROOT],
-  ['0.2.0', checkOutRelease('8288002e').root],
-  ['0.3.0', checkOutRelease('057f8db3').root],
-  ['0.4.0', checkOutRelease('d5dd0d9f').root],
-  ['0.5.0', checkOutRelease('5e7bbda1').root],
-  ['0.6.0', checkOutRelease('24eac4b2').root],
-  ['0.7.0', checkOutRelease('f37e2640').root],
+  ['the last release', checkOutRelease(LAST_RELEASE).root],
 ] as const;
 
 it.each(MANUALS)('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
@@ -240,7 +235,7 @@ it.each(MANUALS)('the example application of %s compiles, passes its tests and r
   const postgres = await startPostgres(data.path);
   onTestFinished(() => postgres.end().then(data.remove));
   const env = {
-    ...userShell(NEWEST, scratch.path),
+    ...shell,
     DATABASE_URL: `postgres://postgres@${postgres.address}/postgres`,
     GRAVEYAR_ADDRESS: (await serviceOfTest()).address,
   };

@@ -1,4 +1,4 @@
-// The package as users install it into empty folders, on each Node that it supports.
+// The package as users install it into empty folders.
 import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -13,10 +13,8 @@ import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ROOT } from '../tooling/source-tree.ts';
-import { makeSources, npm12Shell, run, userShell, VERSIONS } from './sources.ts';
+import { makeSources, npm12Shell, OLD_NODES, oldNodeShell, run, userShell } from './sources.ts';
 import type { Environment } from './sources.ts';
-
-const [OLDEST, MIDDLE, NEWEST] = VERSIONS;
 
 const APPLICATION = `
 import { GraveyarClient } from 'graveyar_db';
@@ -46,7 +44,7 @@ let application: string;
 let command: string;
 let servers = 0;
 
-const shellWith = (version: string): Environment => userShell(version, scratch.path);
+const shell = userShell(scratch.path);
 
 /** Installs into a new folder, and returns the path of the command. */
 async function install(
@@ -93,29 +91,28 @@ async function appendAndRead(main: string, env: Environment, { address, metricsU
 }
 
 beforeAll(async () => {
-  sources = await makeSources(scratch.path, shellWith(NEWEST));
+  sources = await makeSources(scratch.path, shell);
 });
 afterAll(scratch.remove);
 
 describe('installed from the tarball', () => {
   beforeAll(async () => {
-    command = await install('application', sources.tarball, 'local', shellWith(OLDEST));
+    command = await install('application', sources.tarball, 'local', shell);
     application = join(scratch.path, 'application');
     writeFileSync(join(application, 'main.mjs'), APPLICATION);
   });
 
-  it.each(VERSIONS)('the command and the SDK work on Node %s', async (version) => {
-    const env = shellWith(version);
-    const server = await serve(command, env);
-    await appendAndRead(command, env, server);
-    expect(await run(application, env, 'node', 'main.mjs', server.address)).toBe(`${version}\nadded\n`);
+  it('the command and the SDK work', async () => {
+    const server = await serve(command, shell);
+    await appendAndRead(command, shell, server);
+    expect(await run(application, shell, 'node', 'main.mjs', server.address)).toBe(`${process.versions.node}\nadded\n`);
     // Like Ctrl-C, to the whole process group. A server that got it twice would exit with 130.
     process.kill(-server.pid, 'SIGINT');
     expect(await server.exited).toEqual({ code: 0, signal: null });
   });
 
   it.each(Object.values(BUNDLES).flat())('runs the command %s from its bundle', async (name) => {
-    expect(await run(application, shellWith(NEWEST), command, name, '--help')).toContain(`Usage: graveyar ${name}`);
+    expect(await run(application, shell, command, name, '--help')).toContain(`Usage: graveyar ${name}`);
   });
 
   it.runIf(process.getuid?.() === 0)(
@@ -124,7 +121,7 @@ describe('installed from the tarball', () => {
       const bundle = join(application, 'node_modules/graveyar_db/dist/bundles/client');
       const cache = join(bundle, 'compiled');
       const read = () =>
-        run(application, shellWith(NEWEST), 'sh', '-c', 'umask 0; unset NODE_COMPILE_CACHE; "$0" read --help', command);
+        run(application, shell, 'sh', '-c', 'umask 0; unset NODE_COMPILE_CACHE; "$0" read --help', command);
       rmSync(cache, { recursive: true, force: true });
       chownSync(bundle, 65532, 65532);
       await read();
@@ -138,7 +135,7 @@ describe('installed from the tarball', () => {
 
   it("finds the threads, the process and the files beside the server's bundle", async () => {
     const archive = join(scratch.path, 'archive');
-    const server = await serve(command, shellWith(NEWEST), '--workers', '1', '--archive-to', archive);
+    const server = await serve(command, shell, '--workers', '1', '--archive-to', archive);
     using client = new GraveyarClient(server.address);
     await client.append('s', [{ type: 't' }]);
     await client.serverProjections.create('p', "fromStream('s').when({ $any: () => ({ seen: true }) })");
@@ -153,7 +150,7 @@ describe('installed from the tarball', () => {
     const proxy = await startFaultProxy('');
     onTestFinished(() => proxy.stop());
     const asked = new Promise<string>((resolve) => (proxy.fault = (_, path) => (resolve(path), 'refuse')));
-    const env = { ...shellWith(NEWEST), ...S3_ENVIRONMENT, AZURE_STORAGE_KEY: 'a2V5' };
+    const env = { ...shell, ...S3_ENVIRONMENT, AZURE_STORAGE_KEY: 'a2V5' };
     await serve(command, env, '--archive-to', `${scheme}://shop/backups?endpoint=${proxy.endpoint}`);
     expect(await asked).toContain('backups');
   });
@@ -171,9 +168,7 @@ describe('installed from the tarball', () => {
       '--cql-datacenter',
       'd',
     ];
-    await expect(serve(command, shellWith(NEWEST), '--port', String(own), ...flags)).rejects.toThrow(
-      `ECONNREFUSED ${database}`,
-    );
+    await expect(serve(command, shell, '--port', String(own), ...flags)).rejects.toThrow(`ECONNREFUSED ${database}`);
   });
 
   it.each([
@@ -182,24 +177,15 @@ describe('installed from the tarball', () => {
   ])("names the source in a stack trace of the server's bundle %s", async (flag, frame) => {
     const hook = join(scratch.path, 'trace-listen.cjs');
     writeFileSync(hook, TRACE_LISTEN);
-    const server = await serve(command, { ...shellWith(NEWEST), NODE_OPTIONS: `${flag} --require "${hook}"` });
+    const server = await serve(command, { ...shell, NODE_OPTIONS: `${flag} --require "${hook}"` });
     expect(server.log.map(({ message }) => message).join('\n')).toMatch(frame);
   });
 
-  it('leaves no server behind when the command is killed on Node 20', async () => {
-    const server = await serve(command, shellWith(OLDEST));
-    server.kill('SIGKILL');
-    // It resolves when the last process has closed standard error.
-    expect((await server.exited).signal).toBe('SIGKILL');
-    await expect(fetch(`${server.metricsUrl}/readyz`)).rejects.toThrow('fetch failed');
-  });
-
-  it('names the Node that it needs if it cannot download it', async () => {
-    const empty = join(scratch.path, 'empty');
-    const env = { ...shellWith(OLDEST), XDG_CACHE_HOME: empty, npm_config_cache: empty, npm_config_offline: 'true' };
-    await expect(run(application, env, command, 'serve')).rejects.toThrow(
-      `graveyar: needs Node 24.12 or later, and this is Node ${OLDEST}`,
-    );
+  it.each(OLD_NODES)('says in one sentence that Node %s is too old', async (version) => {
+    await expect(run(application, await oldNodeShell(scratch.path, version), command, 'serve')).rejects.toMatchObject({
+      code: 1,
+      stderr: `graveyar: needs Node 26.15 or later, but this is Node ${version}\n`,
+    });
     expect(existsSync(join(application, 'data'))).toBe(false);
   });
 
@@ -207,13 +193,13 @@ describe('installed from the tarball', () => {
     const program = `const store = await (await import('graveyar_db/testing')).startTestStore();
       console.log(store.client instanceof require('graveyar_db').GraveyarClient);
       await store.stop();`;
-    expect(await run(application, shellWith(OLDEST), 'node', '-e', `(async () => { ${program} })()`)).toBe('true\n');
+    expect(await run(application, shell, 'node', '-e', `(async () => { ${program} })()`)).toBe('true\n');
   });
 
   it('runs the operator, although the Kubernetes client is not installed', async () => {
     expect(existsSync(join(application, 'node_modules/@kubernetes'))).toBe(false);
     const operator = join(application, 'node_modules/graveyar_db/dist/operator/main.js');
-    expect(await run(application, shellWith(NEWEST), 'node', operator, '--help')).toContain('--kubeconfig');
+    expect(await run(application, shell, 'node', operator, '--help')).toContain('--kubeconfig');
   });
 
   it("reaches Azure, although Azure's SDK is not installed", async () => {
@@ -222,27 +208,25 @@ describe('installed from the tarball', () => {
     onTestFinished(() => proxy.stop());
     proxy.fault = () => [404, '<Error><Message>It is gone.</Message></Error>', 'ContainerNotFound'];
     const args = ['backup', 'list', '--from', `azure://shop/backups?endpoint=${proxy.endpoint}/shop`];
-    const env = { ...shellWith(NEWEST), AZURE_STORAGE_KEY: 'a2V5' };
+    const env = { ...shell, AZURE_STORAGE_KEY: 'a2V5' };
     await expect(run(application, env, command, ...args)).rejects.toThrow('ContainerNotFound: It is gone.');
   });
 
-  it("leaves the application's scripts their Node, and has the types", () => {
-    expect(existsSync(join(application, 'node_modules/.bin/node'))).toBe(false);
+  it('has the types', () => {
     const types = join(application, 'node_modules/graveyar_db/dist/client/types/src/client/index.d.ts');
     expect(readFileSync(types, 'utf8')).toContain('GraveyarClient');
   });
 });
 
 const OTHER_INSTALLS = [
-  ['git', 'global', OLDEST],
-  ['git', 'local', MIDDLE],
-  ['tarball', 'global', NEWEST],
+  ['git', 'global'],
+  ['git', 'local'],
+  ['tarball', 'global'],
 ] as const;
 
-it.each(OTHER_INSTALLS)('installed from %s (%s), the command works on Node %s', async (source, place, version) => {
-  const env = shellWith(version);
-  const main = await install(`${source}-${place}`, sources[source], place, env);
-  await appendAndRead(main, env, await serve(main, env));
+it.each(OTHER_INSTALLS)('installed from %s (%s), the command works', async (source, place) => {
+  const main = await install(`${source}-${place}`, sources[source], place, shell);
+  await appendAndRead(main, shell, await serve(main, shell));
 });
 
 describe('npm 12', () => {
@@ -257,7 +241,7 @@ describe('npm 12', () => {
     await run(folder, env, 'npm', 'install', '--prefix', folder, ...tarballs);
     const server = await serve(join(folder, 'node_modules/.bin/graveyar'), env);
     writeFileSync(join(folder, 'main.mjs'), APPLICATION.replace('graveyar_db', 'graveyar-client'));
-    expect(await run(folder, env, 'node', 'main.mjs', server.address)).toBe(`${NEWEST}\nadded\n`);
+    expect(await run(folder, env, 'node', 'main.mjs', server.address)).toBe(`${process.versions.node}\nadded\n`);
   });
 
   it("installs the server from git, with the manual's flag", async () => {

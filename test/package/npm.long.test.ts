@@ -18,7 +18,7 @@ import { releaseFiles, REPOSITORY, run, userShell } from './sources.ts';
 const NAMES = ['graveyar-client', 'graveyar_db'];
 const { path: home, remove } = await temporaryDirectory();
 const address = `127.0.0.1:${nth(await freePorts(1), 0)}`;
-const usual = userShell(process.versions.node, home);
+const usual = userShell(home);
 const shell = {
   ...Object.fromEntries(Object.entries(usual).filter(([name]) => !/^npm_config/i.test(name))),
   npm_config_registry: `http://${address}/`,

@@ -12,7 +12,7 @@ import { copySources, releaseFiles, run, userShell } from './sources.ts';
 
 const { version } = BUILD;
 const scratch = await temporaryDirectory();
-const shell = userShell(process.versions.node, scratch.path);
+const shell = userShell(scratch.path);
 let folder: string;
 
 beforeAll(async () => {

@@ -36,7 +36,7 @@ describe('files', () => {
     // The patterns are concatenated, so that this file does not match them.
     const paths = ['/wo' + 'rk/', '/ho' + 'me/', '/ro' + 'ot/', '/Use' + 'rs/'];
     const absolute = new RegExp(`(^|[\\s"'\`(=:])(${paths.join('|')})[a-z]`, 'm');
-    const registry = new RegExp('registry\\.' + '(npmjs|yarnpkg)|"reso' + 'lved":(?! "src/)');
+    const registry = new RegExp('registry\\.' + '(npmjs|yarnpkg)|"reso' + 'lved":');
     const texts = files
       .filter((path) => statSync(`${ROOT}/${path}`).size < 4_000_000)
       .map((path) => ({ path, text: readFileSync(`${ROOT}/${path}`, 'latin1') }));

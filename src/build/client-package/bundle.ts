@@ -6,7 +6,7 @@
  *   `require` see the same classes.
  */
 import { builtinModules } from 'node:module';
-import { join, relative } from 'node:path';
+import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
 import type { Metafile, Plugin } from 'esbuild';
@@ -14,13 +14,14 @@ import * as sandbox from '../../jobs/projections/sandbox/thread-files.ts';
 import { defined } from '../../lib/assert.ts';
 import * as buildInfo from '../../lib/build-info.ts';
 import { ROOT } from '../checkout.ts';
-import { ENTRY_POINTS, OPTIONAL_PEERS } from './entry-points.ts';
+import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from './entry-points.ts';
 
-const TARGET = { platform: 'node', target: 'node20.19' } as const;
-/**
- * Matches Node's built-in modules, except those that only newer versions have. Node lists those
- * with their prefix.
- */
+const TARGET = { platform: 'node', target: 'node26' } as const;
+/** npm only warns of an old Node, on which the SDK would fail in the middle of some call. */
+const NODE_CHECK = `if (parseInt(process.versions.node) < 26) {
+  throw new Error('${CLIENT_PACKAGE} needs Node 26 or later, but this is Node ' + process.versions.node);
+}\n`;
+/** Matches Node's built-in modules, except those that exist only with their prefix. */
 const BUILT_IN = new RegExp(`^(node:)?(${builtinModules.filter((name) => !name.startsWith('node:')).join('|')})$`);
 
 /** Replaces the modules that are not needed, or would not work in an application's own bundle. */
@@ -80,7 +81,6 @@ export async function bundle(): Promise<{ files: Map<string, string>; inputs: st
     preserveSymlinks: true,
     entryPoints: ENTRY_POINTS,
     external: Object.keys(OPTIONAL_PEERS),
-    inject: [join(import.meta.dirname, 'node-20.ts')],
     plugins: [selfContained(inlined.text)],
   });
   const files = new Map<string, string>();
@@ -96,7 +96,7 @@ export async function bundle(): Promise<{ files: Map<string, string>; inputs: st
       ...(isChunk && output.entryPoint !== undefined ? { minifyWhitespace: true, lineLimit: 120 } : {}),
       legalComments: 'none',
     });
-    files.set(name, `'use strict';\n${code}`);
+    files.set(name, `'use strict';\n${isChunk ? '' : NODE_CHECK}${code}`);
     if (isChunk) continue;
     files.set(name.replace(/js$/, 'mjs'), importsPeer(output) ? text : reExport(name, output.exports));
   }

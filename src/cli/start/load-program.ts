@@ -4,8 +4,6 @@
  *
  * Invariant: a bundle has its own copy of each module, so `main.ts` shares no state with the
  * program except through the program's exports.
- *
- * Node 20.19 also loads this file, so the file must import nothing that needs a newer Node.
  */
 import type * as Program from '../program.ts';
 

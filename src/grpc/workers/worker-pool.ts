@@ -1,8 +1,7 @@
 /**
  * The workers of a server. A new connection goes to the worker that has the fewest.
  */
-import { Socket } from 'node:net';
-import { MessageChannel } from 'node:worker_threads';
+import type { Socket } from 'node:net';
 import { defined } from '../../lib/assert.ts';
 import type { WorkerConnection } from '../../net/connection-gate.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
@@ -86,20 +85,5 @@ export class WorkerPool {
   async stop(): Promise<void> {
     await Promise.all(this.#threads.map((thread) => thread.stop()));
     for (const stop of this.#stops.splice(0)) stop();
-  }
-}
-
-/** Whether this version of Node can move a socket to another thread. Early 24.x cannot. */
-export function canMoveSockets(): boolean {
-  const { port1 } = new MessageChannel();
-  const socket = new Socket();
-  try {
-    port1.postMessage(socket, [socket]);
-    return true;
-  } catch (error) {
-    // Only a version that can move sockets notices that this one is not connected.
-    return (error as NodeJS.ErrnoException).code === 'ERR_WORKER_HANDLE_NOT_TRANSFERABLE';
-  } finally {
-    port1.close();
   }
 }

@@ -2,15 +2,13 @@
  * Waits that end with a result, a deadline or an abort. Independent of the work.
  */
 import type { Clock } from '../clock.ts';
-import { withResolvers } from '../with-resolvers.ts';
 import { onAbort } from './abort.ts';
 
 /**
  * Runs `work` with a signal that is aborted as soon as one of `signals` is, with the same reason.
  *
- * This replaces `AbortSignal.any`, which holds its sources weakly. On Node 24.21 and before, a
- * combined signal without listeners misses the abort of a source that is garbage-collected first. A
- * combined signal whose listener is never removed leaks, with everything it references.
+ * This replaces `AbortSignal.any`, whose combined signal leaks, with everything it references, if a
+ * listener is never removed.
  */
 export async function withAnySignal<T>(
   signals: readonly AbortSignal[],
@@ -76,7 +74,7 @@ export function withDeadline<T>(
 export async function unlessAborted<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
   if (signal === undefined) return work();
   signal.throwIfAborted();
-  const aborted = withResolvers<never>();
+  const aborted = Promise.withResolvers<never>();
   const forget = onAbort(signal, () => aborted.reject(signal.reason as Error));
   try {
     return await Promise.race([work(), aborted.promise]);
@@ -87,6 +85,6 @@ export async function unlessAborted<T>(signal: AbortSignal | undefined, work: ()
 
 /** Settles with `work`, or resolves after `millis`. The work goes on. */
 export async function waitAtMost(clock: Clock, millis: number, work: Promise<unknown>): Promise<void> {
-  const late = withResolvers<undefined>();
+  const late = Promise.withResolvers<undefined>();
   await Promise.race([work, late.promise]).finally(clock.setTimer(millis, () => late.resolve(undefined)));
 }

@@ -2,24 +2,20 @@
  * Parses and writes JSON objects so that every number keeps its digits, also one of 64 bits.
  *
  * Callers get plain numbers. The digits that those lack stay with the object, under a symbol that a
- * spread copies. `JSON.rawJSON` is used only by the CLI, because Node 20 lacks it.
+ * spread copies.
  */
 
 type Members = Readonly<Record<string, unknown>>;
 
-/** The same JSON value, in which each long number is a string of its text. */
+/** The same JSON value, as {@link parseExactJson} returns it. */
 const DIGITS = Symbol('digits of long numbers');
 const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]*/g;
 const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 
-/** TypeScript lacks the type of `rawJSON`. */
-const json = JSON as JSON & { rawJSON(text: string): unknown };
-
 /** Like `JSON.parse`, for an object to pass to {@link stringifyWithDigits}. Throws SyntaxError. */
 export function parseWithDigits(text: string): Members {
   const members = JSON.parse(text) as Members;
-  const quoted = text.replace(STRING_OR_NUMBER, (token) => (isLong(token) ? `"${token}"` : token));
-  return quoted === text ? members : { ...members, [DIGITS]: JSON.parse(quoted) as unknown };
+  return text.match(STRING_OR_NUMBER)?.some(isLong) === true ? { ...members, [DIGITS]: parseExactJson(text) } : members;
 }
 
 /**
@@ -27,7 +23,7 @@ export function parseWithDigits(text: string): Members {
  * all its original digits.
  */
 export function stringifyWithDigits(members: Members): string {
-  return stringify(members, (members as { readonly [DIGITS]?: unknown } | null)?.[DIGITS]) ?? 'null';
+  return JSON.stringify(withDigits(members, (members as { readonly [DIGITS]?: unknown } | null)?.[DIGITS]) ?? null);
 }
 
 /**
@@ -35,22 +31,16 @@ export function stringifyWithDigits(members: Members): string {
  * writes as its text. Throws SyntaxError.
  */
 export function parseExactJson(text: string): unknown {
-  return JSON.parse(text, (_: string, value: unknown, context?: { readonly source: string }) =>
-    context !== undefined && isLong(context.source) ? json.rawJSON(context.source) : value,
+  return JSON.parse(text, (_: string, value: unknown, { source = '' }: { readonly source?: string } = {}) =>
+    isLong(source) ? JSON.rawJSON(source) : value,
   );
 }
 
-function stringify(value: unknown, digits: unknown): string | undefined {
-  if (typeof digits === 'string' && Object.is(Number(digits), value) && isLong(digits)) return digits;
-  if (Array.isArray(value) && Array.isArray(digits)) {
-    return `[${Array.from(value, (item, at) => stringify(item, digits[at]) ?? 'null').join(',')}]`;
-  }
-  if (!isPlain(value) || !isPlain(digits)) return JSON.stringify(value);
-  const members = Object.entries(value).flatMap(([name, member]) => {
-    const text = stringify(member, digits[name]);
-    return text === undefined ? [] : [`${JSON.stringify(name)}:${text}`];
-  });
-  return `{${members.join(',')}}`;
+function withDigits(value: unknown, exact: unknown): unknown {
+  if (JSON.isRawJSON(exact)) return Object.is(Number(exact.rawJSON), value) ? exact : value;
+  if (Array.isArray(value) && Array.isArray(exact)) return value.map((item, at) => withDigits(item, exact[at]));
+  if (!isPlain(value) || !isPlain(exact)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, withDigits(member, exact[name])]));
 }
 
 function isPlain(value: unknown): value is Members {

@@ -5,16 +5,13 @@
  * and never for members or clients. The defaults of the process do not change, because the SDK
  * shares them with its application.
  */
-import tls from 'node:tls';
+import { getCACertificates, rootCertificates } from 'node:tls';
 
 /** Returns a bundle for the option `ca` of TLS, or null if Node's default should be used. */
 export function systemAuthorities(): Buffer | null {
-  // The SDK also runs on versions of Node before 22.15, which cannot read the system's list.
-  const { getCACertificates } = tls as Partial<typeof tls>;
-  if (getCACertificates === undefined) return null;
   const defaults = getCACertificates('default');
   // Whoever has replaced Node's built-in list has already chosen whom to trust.
-  if (!tls.rootCertificates.every((pem) => defaults.includes(pem))) return null;
+  if (!rootCertificates.every((pem) => defaults.includes(pem))) return null;
   // Most authorities are in both lists, with other line breaks. Each connection parses all of them.
   const distinct = new Map([...defaults, ...getCACertificates('system')].map((pem) => [pem.replace(/\s/g, ''), pem]));
   return Buffer.from([...distinct.values()].join('\n'));

@@ -14,7 +14,7 @@ import { certificatesOf, chainOf, pemOf, privateKeyOf } from './pem.ts';
 import { SPREAD_MILLIS, TrustedAuthorities } from './trusted-authorities.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
-/** P-256, P-384 and P-521. Node 24 crashes when it describes a certificate on a non-NIST curve. */
+/** P-256, P-384 and P-521. On other curves, the usual clients of TLS 1.3 fail their handshake. */
 const CURVES: readonly string[] = ['prime256v1', 'secp384r1', 'secp521r1'];
 
 /** The bytes of PEM files; null when there are none. */

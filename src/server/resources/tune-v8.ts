@@ -3,8 +3,8 @@
  *
  * Most memory of a server is buffers: messages of sockets, and records on their way to the disk. V8
  * keeps buffers outside of its heap. By default it marks the whole heap whenever some buffers have
- * been added, no matter how large the heap is and how many buffers are still in use. On Node 24,
- * 64 MiB are enough, which under load takes a third of the CPU time.
+ * been added, no matter how large the heap is and how many buffers are still in use. Under load,
+ * that can take a third of the CPU time.
  */
 import { setFlagsFromString } from 'node:v8';
 import { MiB } from '../../lib/sizes.ts';

@@ -1,6 +1,7 @@
 // The script `pretest`: installs the dependencies in a fresh clone, so that `npm test` works as the
 // first command. It leaves an installation alone, because a server may be running from it. It is
-// written in JavaScript, because it runs on the user's Node.
+// written in JavaScript, so that an old Node gets as far as the check of its version.
+import '../../../src/cli/start/required-node.js';
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 

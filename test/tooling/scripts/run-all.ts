@@ -8,7 +8,7 @@ import { QUICK_SECONDS } from '../selection/rules.ts';
 import { divide, SYSTEM_FILES } from '../selection/system-files.ts';
 import { QUICK_TASKS } from './commands.ts';
 import { FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
-import { prepareSystem, runSystemFiles } from './run-system.ts';
+import { announceInstalls, runSystemFiles } from './run-system.ts';
 import { finish, runTask } from './steps.ts';
 
 /** More parts would not end sooner, because the longest file cannot be divided. */
@@ -43,7 +43,7 @@ if (list) {
   for (const { path } of files) console.log(path);
 } else {
   requirePrerequisites(FOR_SYSTEM);
-  prepareSystem();
+  announceInstalls();
   const seed = drawSeed();
   Object.assign(process.env, { TEST_SEED: String(seed), THOROUGH: '1' });
   const which = `Part ${part.number} of ${part.count}, with ${files.length} of ${SYSTEM_FILES.length} slow and system files: TEST_SEED=${seed} THOROUGH=1`;

@@ -4,7 +4,6 @@
  */
 import { drawSeed } from '../../support/runs.ts';
 import { shareCompileCache } from '../compile-cache.ts';
-import { installNativeLibraries } from '../native-libraries.ts';
 import { longParts } from './commands.ts';
 import { requirePrerequisites } from './prerequisites.ts';
 import { finish, runTask } from './steps.ts';
@@ -21,7 +20,6 @@ const parts = Object.entries(PARTS).flatMap(([name, part]) =>
   names.length === 0 || names.includes(name) ? [part] : [],
 );
 requirePrerequisites(parts.flatMap(({ needs }) => needs));
-installNativeLibraries();
 shareCompileCache();
 console.log(`TEST_SEED=${seed}`);
 Object.assign(process.env, { TEST_SEED: String(seed), THOROUGH: '1' });

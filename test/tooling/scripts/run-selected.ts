@@ -12,7 +12,7 @@ import { BUDGET_SECONDS } from '../selection/rules.ts';
 import { REASONS, selectFiles } from '../selection/select-files.ts';
 import { secondsOf, SYSTEM_FILES } from '../selection/system-files.ts';
 import { FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
-import { prepareSystem, runSystemFiles } from './run-system.ts';
+import { announceInstalls, runSystemFiles } from './run-system.ts';
 import { finish } from './steps.ts';
 
 const command = new Command('npm run test:selected --')
@@ -54,7 +54,7 @@ if (list) {
   console.log(`\n${summary}`);
 } else {
   requirePrerequisites(FOR_SYSTEM);
-  prepareSystem();
+  announceInstalls();
   process.env['THOROUGH'] = '1';
   console.log(`${summary}\nTEST_SEED=${TEST_SEED} THOROUGH=1`);
   finish(await runSystemFiles(files, { record }), summary);

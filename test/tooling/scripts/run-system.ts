@@ -2,7 +2,6 @@
  * What the commands share that run slow and system tests: they say what they install, and can
  * record the times of their files.
  */
-import { installNativeLibraries } from '../native-libraries.ts';
 import type { SystemFile } from '../selection/system-files.ts';
 import { recordTimes } from '../selection/times.ts';
 import { systemTasks } from './commands.ts';
@@ -10,14 +9,13 @@ import { runTask } from './steps.ts';
 import type { Step } from './steps.ts';
 
 const SYSTEM_NOTICE = `Where it is missing, these tests install:
- - with apt-get: libatomic1, Chromium, PostgreSQL, nginx, a container registry, Skopeo, and the programs of a Kubernetes node
+ - with apt-get: Chromium, PostgreSQL, nginx, a container registry, Skopeo, and the programs of a Kubernetes node
  - into ~/.cache/graveyar-db and the caches of Maven and Go: Cassandra and its Java 17, SeaweedFS, etcd, Kubernetes and Helm
 They mount small file systems, create network namespaces and run pods.`;
 
-/** Says what the tests install, and installs what even the quick tests need. */
-export function prepareSystem(): void {
+/** Says what the tests install. */
+export function announceInstalls(): void {
   console.log(SYSTEM_NOTICE);
-  installNativeLibraries();
 }
 
 /** Runs slow and system files. With `record`, their times go into the table if all pass. */

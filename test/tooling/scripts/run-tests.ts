@@ -5,7 +5,7 @@
 import { SYSTEM_FILES } from '../selection/system-files.ts';
 import { QUICK_TASKS } from './commands.ts';
 import { FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
-import { prepareSystem, runSystemFiles } from './run-system.ts';
+import { announceInstalls, runSystemFiles } from './run-system.ts';
 import { finish, runTask } from './steps.ts';
 import type { Step } from './steps.ts';
 
@@ -17,7 +17,7 @@ async function runQuick(filter: readonly string[]): Promise<Step[]> {
 
 async function runSystem(filter: readonly string[]): Promise<Step[]> {
   if (filter.length === 0) requirePrerequisites(FOR_SYSTEM);
-  prepareSystem();
+  announceInstalls();
   if (filter.length > 0) return [await runTask({ projects: ['*'], args: filter })];
   return runSystemFiles(SYSTEM_FILES);
 }

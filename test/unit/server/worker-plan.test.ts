@@ -6,7 +6,6 @@ import { planMemory, WORKER_BYTES } from '../../../src/server/resources/memory-p
 import { countWorkers } from '../../../src/server/worker-plan.ts';
 
 const MiB = 1024 * 1024;
-const machine = (cores: number, canMove = true) => ({ cores, canMoveSockets: () => canMove });
 
 describe('workers', () => {
   it.each([
@@ -19,7 +18,7 @@ describe('workers', () => {
     [64, 768, 1],
     [64, 2_048, 2],
   ])('with auto, %i cores and %i MiB: %i', (cores, memory, count) => {
-    expect(countWorkers('auto', memory * MiB, machine(cores))).toBe(count);
+    expect(countWorkers('auto', memory * MiB, cores)).toBe(count);
   });
 
   it('are set to auto or a number, and there are none by default', () => {
@@ -29,14 +28,9 @@ describe('workers', () => {
   });
 
   it('are as many as the setting says, if the memory suffices', () => {
-    expect(countWorkers(0, 65_536 * MiB, machine(64))).toBe(0);
-    expect(countWorkers(2, 448 * MiB, machine(1))).toBe(2);
-    expect(() => countWorkers(2, 447 * MiB, machine(1))).toThrow('2 workers need 448MiB of memory');
-  });
-
-  it('need a Node that can move sockets, which is an error only if they were asked for', () => {
-    expect(countWorkers('auto', 65_536 * MiB, machine(8, false))).toBe(0);
-    expect(() => countWorkers(1, 65_536 * MiB, machine(8, false))).toThrow('cannot move sockets');
+    expect(countWorkers(0, 65_536 * MiB, 64)).toBe(0);
+    expect(countWorkers(2, 448 * MiB, 1)).toBe(2);
+    expect(() => countWorkers(2, 447 * MiB, 1)).toThrow('2 workers need 448MiB of memory');
   });
 
   it('take their memory from the accounts, but do not lower the size of a request', () => {

@@ -56,8 +56,7 @@ export class MessageAssembler {
    */
   discard(): void {
     const bytes = this.#take();
-    // The test store also runs on Node 20, which has no `transfer`.
-    if (bytes.length > TRUSTED_BYTES) (bytes.buffer as Partial<ArrayBuffer>).transfer?.(0);
+    if (bytes.length > TRUSTED_BYTES) (bytes.buffer as ArrayBuffer).transfer(0);
   }
 
   #readLength(next: Buffer): number | null {

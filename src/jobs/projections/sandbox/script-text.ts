@@ -1,7 +1,7 @@
 /**
  * Prepares the text of a script: removes its types, and finds what is not supported.
  */
-import nodeModule from 'node:module';
+import { stripTypeScriptTypes } from 'node:module';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { NEEDS_RULES } from './script.ts';
 import type { ScriptFault } from './script.ts';
@@ -38,11 +38,10 @@ export function hasTypeArguments(text: string): boolean {
   return /\w<[^()]{1,200}(?<![= ])>\(/.test(codeOf(text));
 }
 
-/** Replaces types with spaces, so that lines stay. Null: this version of Node cannot do it. */
-export function withoutTypes(text: string): string | ScriptFault | null {
-  if (!Object.hasOwn(nodeModule, 'stripTypeScriptTypes')) return null;
+/** Replaces types with spaces, so that lines stay. */
+export function withoutTypes(text: string): string | ScriptFault {
   try {
-    return nodeModule.stripTypeScriptTypes(text);
+    return stripTypeScriptTypes(text);
   } catch (error) {
     const place = /^.*:(\d+)\n/.exec((error as Error).stack ?? '');
     return { message: `SyntaxError: ${errorMessage(error)}`, line: place === null ? null : Number(place[1]) };

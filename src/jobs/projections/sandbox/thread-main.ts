@@ -95,10 +95,6 @@ async function load(request: Request): Promise<Outcome> {
   const plain = await run(request);
   if (plain.fault?.message.startsWith('SyntaxError') !== true && !hasTypeArguments(request.code)) return plain;
   const code = withoutTypes(request.code);
-  if (code === null) {
-    const advice = 'a script in TypeScript needs Node 22.13 or later';
-    return plain.fault === null ? plain : refuse({ ...plain.fault, message: `${plain.fault.message}; ${advice}` });
-  }
   if (typeof code !== 'string') return plain.fault === null ? plain : refuse(code);
   drop(request.scriptId);
   return run({ ...request, code });

@@ -28,9 +28,6 @@ export async function requirePlatform(platform: NodeJS.Platform = process.platfo
 export function loadProblem(error: unknown): string {
   if (error instanceof Error && error.cause !== undefined) return loadProblem(error.cause);
   const [reason = ''] = errorMessage(error).split('\n');
-  if (reason.includes('libatomic')) {
-    return 'the RocksDB binding needs the system library libatomic; install it (Debian: apt-get install libatomic1)';
-  }
   if (reason.startsWith('Cannot find addon')) {
     return `the native addons have no build for it (there is none for musl, as in Alpine); ${ADVICE}`;
   }

@@ -15,12 +15,6 @@ export const PLURAL = 'graveyarclusters';
 /** While this annotation of a GraveyarCluster is `"true"`, the operator only updates its status. */
 export const PAUSED_ANNOTATION = 'graveyar.dev/paused';
 
-/**
- * While this annotation is `"true"`, the operator may stop all members at once to upgrade them from
- * the first release. It has no other effect.
- */
-export const FULL_STOP_ANNOTATION = 'graveyar.dev/allow-full-stop';
-
 const text = z.string();
 const texts = z.record(z.string(), z.string());
 

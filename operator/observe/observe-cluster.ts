@@ -12,7 +12,6 @@ import { claimName, CONTAINER, memberNames, peerHost, standbyName } from '../res
 import { templateHash } from '../resources/pod-template.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
 import { observeInspections } from './inspections.ts';
-import { observeFirstRelease } from './members/first-release.ts';
 import type { Pod } from './kinds.ts';
 import { extraClaims, memberClaims, memberOf, memberPods, ownStatefulSets } from './members/member-objects.ts';
 import { observeClaim } from './observe-claim.ts';
@@ -71,7 +70,6 @@ export function observeCluster(
     claims: memberClaims(objects.claims).map((claim) =>
       observeClaim(cluster, claim, ofMember(pods, memberOf(claim)), now, podErrors.get(claimName(memberOf(claim)))),
     ),
-    ...observeFirstRelease(cluster, statefulSets, pods),
     unlabelled,
     strayClaims,
     inspections: observeInspections(cluster, objects, { now, podErrors }),

@@ -341,16 +341,6 @@ export interface ObservedExtraClaim {
   readonly uid: string;
 }
 
-/** What the operator of the first release has left. */
-export interface ObservedFirstRelease {
-  /** The members whose StatefulSet or pod has its template. */
-  readonly members: readonly string[];
-  /** `spec.image` names another image than these templates. */
-  readonly hasNewImage: boolean;
-  /** The annotation `graveyar.dev/allow-full-stop` is "true". */
-  readonly isStopAllowed: boolean;
-}
-
 /** A Secret that is missing or broken, and without which members serve. */
 export interface UnusableSecret {
   readonly isOfBackup: boolean;
@@ -384,8 +374,6 @@ export interface Observed {
   readonly statefulSets: readonly ObservedStatefulSet[];
   readonly pods: readonly ObservedPod[];
   readonly claims: readonly ObservedClaim[];
-  /** This is not set if no object is from the first release. */
-  readonly firstRelease?: ObservedFirstRelease;
   readonly unlabelled: readonly ObservedUnlabelled[];
   /**
    * Names of other claims that may hold the data of this cluster, but that no member can use. Only

@@ -14,7 +14,6 @@ import { hasFailed } from './subreconciler.ts';
 import { transitionEvents } from './conditions.ts';
 import { inspectionMaintenance, isPreparingFork, prepareFork } from './fork/prepare-fork.ts';
 import { bootstrap } from './steps/bootstrap.ts';
-import { fullStop } from './steps/full-stop.ts';
 import { withoutLeader } from './steps/leaderless.ts';
 import { leaveUnreadyPod } from './steps/leadership-transfer.ts';
 import { finishLearner } from './steps/learner.ts';
@@ -127,7 +126,7 @@ type DecisionResult = Pick<ReturnType<typeof bootstrap>, 'statusPatch'> & { read
 
 function decide(state: ReconcileState, clusterId: string | null, view: ClusterView | null): DecisionResult {
   if (isPreparingFork(state.observed)) return prepareFork(state);
-  const waiting = awaitSecrets(state) ?? fullStop(state) ?? (clusterId === null ? stopStandby(state) : null);
+  const waiting = awaitSecrets(state) ?? (clusterId === null ? stopStandby(state) : null);
   if (waiting !== null) return { decision: waiting, statusPatch: null };
   if (clusterId === null) return correctRestore(state) ?? bootstrap(state);
   const ending = endFork(state);

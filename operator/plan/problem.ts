@@ -11,7 +11,6 @@ import type { Decision, ReconcileState } from './subreconciler.ts';
 import { isPreparingFork } from './fork/prepare-fork.ts';
 import type { ObservedPod } from './observed.ts';
 import { clusterIdsOf } from './steps/bootstrap.ts';
-import { fullStopRefusal } from './steps/full-stop.ts';
 import { isReplaceable } from './steps/lost-volume.ts';
 import { lateCorrection, restoreFailure } from './steps/restore.ts';
 import { lacksVolumes, leaderWithoutPod, mayHaveLeader, quorumLost, RESTORE_ADVICE } from './report/quorum-lost.ts';
@@ -36,7 +35,6 @@ export function problemsOf(
   const found = [
     invalidSpec(state.observed),
     decision?.problem ?? null,
-    fullStopRefusal(state),
     state.observed.secretProblem,
     secretUnreadable(state),
     conflictingData(state, clusterId),

@@ -20,7 +20,6 @@ export type ProgressReason =
   | 'ScalingDown'
   | 'ReplacingMember'
   | 'RollingUpdate'
-  | 'FullStop'
   | 'Hibernating'
   | 'Promoting'
   | 'GrowingVolumes'

@@ -193,10 +193,7 @@ export const clusterStatus = z
       .string()
       .describe('The last valid spec as JSON, without replicas and access. The operator uses it while spec is invalid.')
       .exactOptional(),
-    awaitsUpgrade: z
-      .boolean()
-      .describe('Set while the operator uses lastValidSpec because the members run a release that is too old for spec.')
-      .exactOptional(),
+    awaitsUpgrade: z.boolean().describe('No longer set. A stored value has no effect.').exactOptional(),
     members: z
       .array(member)
       .max(16)

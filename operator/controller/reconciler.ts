@@ -43,7 +43,7 @@ import { planCql } from '../plan/cql/cql-plan.ts';
 import { planForInvalid } from '../plan/invalid-object.ts';
 import type { ObservedFailure } from '../plan/observed.ts';
 import { plan } from '../plan/plan.ts';
-import { heldBack, validCluster, withLastValidSpec } from '../resources/additions/valid-spec.ts';
+import { validCluster, withLastValidSpec } from '../resources/additions/valid-spec.ts';
 
 /** Called after each action. */
 export interface ReconcileObserver {
@@ -155,12 +155,8 @@ export class Reconciler {
     return this.#applyPlan(key, planned, signals);
   }
 
-  async #observeAndPlan(
-    key: string,
-    known: ClusterObjects,
-    signal: AbortSignal,
-    { cluster: valid, specError, awaitsUpgrade } = validCluster(known.cluster),
-  ): Promise<PlannedCluster> {
+  async #observeAndPlan(key: string, known: ClusterObjects, signal: AbortSignal): Promise<PlannedCluster> {
+    const { cluster: valid, specError } = validCluster(known.cluster);
     const { api, clock, missingPods } = this.#options;
     const optional = await this.#options.optionalSecrets.of(valid, { signal });
     const access = this.#options.accessOf(key, valid);
@@ -168,11 +164,6 @@ export class Reconciler {
     const cluster = { ...valid, status: { ...valid.status, ...optional.status } };
     const { objects, unlabelled, strayClaims } = await findUnlabelled(api, cluster, known, { signal });
     const statuses = await fetchMemberStatuses(this.#options, key, cluster, objects, { signal });
-    const versions = [...statuses.answers.values()].flatMap((one) =>
-      one.kind === 'member' && one.role !== 'removed' ? [one.version] : [],
-    );
-    const held = heldBack(valid, versions);
-    if (held !== null) return this.#observeAndPlan(key, known, signal, held);
     const found = await this.#options.secrets.of(cluster, { signal });
     const podErrors = await missingPods.errors(key, cluster, objects, { signal });
     const observed = observeCluster(cluster, objects, {
@@ -199,7 +190,6 @@ export class Reconciler {
         : planCql(observeCql(cluster, cql, objects, observed, podErrors));
     const status = {
       ...withLastValidSpec(enginePlan.status, cluster),
-      ...(awaitsUpgrade && { awaitsUpgrade }),
       ...optional.status,
       ...(access.hash === null ? {} : { accessHash: access.hash }),
     };

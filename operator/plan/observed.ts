@@ -287,8 +287,6 @@ export interface MemberAnswer extends CatchingUp {
   readonly clusterId: string;
   readonly memberId: number;
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner' | 'removed';
-  /** Its release and commit. Servers before 0.2.0 leave this out. */
-  readonly version?: string | undefined;
   readonly term: number;
   /** Null means that the member knows no leader. */
   readonly leaderId: number | null;

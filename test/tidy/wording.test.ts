@@ -21,7 +21,6 @@ const READERS = {
   ],
   'the words are those of an earlier release, which has no field for them': [
     'operator/plan/volumes/volume-findings.ts',
-    'operator/resources/additions/valid-spec.ts',
     'src/client/read/search.ts',
     'src/domain/subcode.ts',
     'src/web/page/projections/editor.tsx',

@@ -80,7 +80,7 @@ const ROLES: readonly MemberAnswer['role'][] = ['leader', 'follower', 'candidate
  */
 export function answerOf(state: ClusterState, member: string): Answer {
   const { clusterId, memberId, quarantine, quarantineKind, archive = null, notReady } = state;
-  const { name = member, version, clockProblem } = state.members.find(({ id }) => id === memberId) ?? {};
+  const { name = member, clockProblem } = state.members.find(({ id }) => id === memberId) ?? {};
   if (name !== member) return { kind: 'unreachable', reason: `its address belongs to ${name}` };
   if (clusterId === null) return { kind: 'waiting', memberId, ...catchingUp(state) };
   const role = ROLES.find((known) => known === state.role);
@@ -90,7 +90,6 @@ export function answerOf(state: ClusterState, member: string): Answer {
     clusterId,
     memberId,
     role,
-    version: version ?? undefined,
     clockProblem,
     term: state.term,
     leaderId: state.leaderId,

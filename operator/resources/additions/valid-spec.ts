@@ -15,8 +15,6 @@ export interface ValidCluster {
   readonly cluster: GraveyarCluster;
   /** Why the cluster has the last valid spec, or null if it has the current spec. */
   readonly specError: string | null;
-  /** Whether the current spec is valid, but the members are too old for it. */
-  readonly awaitsUpgrade?: true;
 }
 
 /**
@@ -42,26 +40,6 @@ export function validCluster(object: unknown): ValidCluster {
     if (cluster === null) throw error;
     return { cluster, specError: (error as InvalidCluster).message };
   }
-}
-
-/** The operator of 0.7.0 remembers a held spec only by these words, so they must stay. */
-const NEEDS_UPGRADE =
-  'spec.backup.target is on Azure, but members run a release before 0.7.0, which would not start with it; set spec.image.reference to 0.7.0 or later';
-
-/**
- * Returns the cluster with its last valid spec if its members could not open the new target of its
- * archive, and otherwise null. `versions` has one entry for each member that has answered. Nobody
- * knows the release of a new image before it runs.
- */
-export function heldBack(cluster: GraveyarCluster, versions: readonly (string | undefined)[]): ValidCluster | null {
-  const { spec, status } = cluster;
-  const before = isOnAzure(spec.backup) ? withRecordedSpec(cluster) : null;
-  if (before?.spec.image.reference !== spec.image.reference || isOnAzure(before.spec.backup)) return null;
-  // Members that have fallen silent have not been upgraded by that.
-  const wasHeld = status?.awaitsUpgrade ?? status?.conditions?.some(({ message }) => message.includes(NEEDS_UPGRADE));
-  const isOlder =
-    versions.length === 0 ? wasHeld === true : versions.some((version = '0.1.0') => /^0\.[0-6]\./.test(version));
-  return isOlder ? { cluster: before, specError: NEEDS_UPGRADE, awaitsUpgrade: true } : null;
 }
 
 /**

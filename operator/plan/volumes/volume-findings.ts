@@ -17,8 +17,6 @@ import { resizedMembers } from './volume-size.ts';
 const STUCK = 'VolumeExpansionStuck';
 /** The API server's own words already name the claim. */
 const REQUEST_LINE = /^PATCH \S+ /;
-/** Operators before 0.8.0 find the members with a low volume by these words, so they must stay. */
-const LOW = 'less than a sixth of the usable space is left';
 const OVERDUE =
   'the expansion has not ended for ten minutes; read the events of its claim, and if the driver expands only unused volumes, set spec.hibernate until it has';
 
@@ -62,7 +60,7 @@ export function volumeWarnings(state: ReconcileState): Problem[] {
       const millis = 'disk' in one.answer ? one.answer.disk.slowSyncMillis : undefined;
       return millis === undefined ? [] : about('DiskSlow', [one], `the disk is slow: ${describeSlowDisk(millis)}`);
     }),
-    ...about('VolumeTooSmall', low, LOW + advice),
+    ...about('VolumeTooSmall', low, `less than a sixth of the usable space is left${advice}`),
     ...about(
       'VolumeAtMaximum',
       atMaximum,
@@ -78,18 +76,11 @@ export function lowVolumeStatus(state: ReconcileState): Pick<ClusterStatus, 'low
 }
 
 function lowVolumes(state: ReconcileState): Sized[] {
-  const { status } = state.observed.resource;
-  const wereLow = status.lowVolumes ?? namedAsLow(status);
+  const wereLow = state.observed.resource.status.lowVolumes ?? [];
   // A member that does not answer has not got more room by that.
   return sizedInstances(state).filter((one) =>
     one.answer.kind === 'unreachable' ? one.pod !== null && wereLow.includes(one.name) : roomOf(one) < GROWS_BELOW / 2,
   );
-}
-
-/** An operator before 0.8.0 has named the members only in its warning. */
-function namedAsLow({ conditions }: ClusterStatus): string[] {
-  const warning = conditions?.find(({ type }) => type === 'Warning')?.message ?? '';
-  return new RegExp(`([^|:]*): ${LOW}`).exec(warning)?.[1]?.trim().split(', ') ?? [];
 }
 
 function stuckVolumes(state: ReconcileState): { name: string; text: string; degrades: boolean; isRefused: boolean }[] {

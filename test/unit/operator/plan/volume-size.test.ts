@@ -163,16 +163,11 @@ describe('with a maximum,', () => {
     expect(condition({ members: [member(1), member(2, silent)], status }, 'Warning')).toMatch(/^False/);
   });
 
-  it('the status remembers a low volume in a field, and in the words that earlier operators write and read', () => {
-    const { lowVolumes = [], conditions = [], ...rest } = planned(filled(200, 0)).status;
-    expect(lowVolumes).toEqual(['foo-1']);
-    expect(conditions.find(({ type }) => type === 'Warning')?.message).toMatch(
-      /^foo-1: less than a sixth of the usable space is left/,
-    );
-    for (const kept of [{ lowVolumes }, { conditions }]) {
-      const scene = { members: [member(1, silent), member(2)], status: { ...rest, ...kept } };
-      expect(planned(scene).status.lowVolumes).toEqual(['foo-1']);
-    }
+  it('the status remembers a low volume in a field', () => {
+    const { status } = planned(filled(200, 0));
+    expect(status.lowVolumes).toEqual(['foo-1']);
+    const scene = { members: [member(1, silent), member(2)], status: { ...status, conditions: [] } };
+    expect(planned(scene).status.lowVolumes).toEqual(['foo-1']);
   });
 
   it('a hibernation waits for the growth', () => {

@@ -14,8 +14,6 @@ import type { PodContext } from './pod-state.ts';
 
 /** How long the pod of an inspector waits for a node before its volume may be skipped. */
 export const UNSCHEDULABLE_MILLIS = 10_000;
-/** The exit code of an image that does not know `--report`. */
-const USAGE = 2;
 
 /** What `graveyar cluster fork --report` writes. */
 const REPORT = z.union([
@@ -61,7 +59,6 @@ function contentOf(pod: Pod, context: PodContext): VolumeContent {
   const container = pod.status?.containerStatuses?.find(({ name }) => name === CONTAINER);
   const ended = container?.state?.terminated ?? container?.lastState?.terminated;
   if (ended?.exitCode === 0) return reported(ended.message ?? '');
-  if (ended?.exitCode === USAGE) return { kind: 'unsupported' };
   // While the container runs again, its last error still counts.
   const shown =
     ended === undefined

@@ -9,8 +9,7 @@ import { unreported } from './inspection.ts';
 import type { Blocker, VolumeContent, VolumeData } from './inspection.ts';
 
 export interface SourceChoice {
-  /** Null means that the first member mounts all volumes, and chooses. */
-  readonly claim: string | null;
+  readonly claim: string;
   /** The claims that could not be read. */
   readonly skipped: readonly string[];
 }
@@ -25,7 +24,6 @@ const REMOVE = 'remove it from spec.bootstrap.fromVolumes';
  */
 export function chooseSource(sources: ReadonlyMap<string, VolumeContent>): SourceChoice | Blocker[] {
   const all = [...sources];
-  if (all.some(([, { kind }]) => kind === 'unsupported')) return { claim: null, skipped: [] };
   const copies = all
     .flatMap(([claim, content]): Copy[] => (content.kind === 'data' ? [{ ...content, claim }] : []))
     // Raft's order of logs (section 5.4.1 of the paper).

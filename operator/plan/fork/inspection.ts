@@ -21,8 +21,6 @@ export interface VolumeData {
 export type VolumeContent =
   | VolumeData
   | { readonly kind: 'empty' }
-  /** The image is of a release that cannot report. */
-  | { readonly kind: 'unsupported' }
   | { readonly kind: 'failed'; readonly error: string }
   /**
    * `error` says why the inspector's pod does not run, if that is known. `unschedulable` says that

@@ -48,7 +48,7 @@ export function prepareFork(state: ReconcileState): BootstrapResult {
     return blocked([{ severity: 'refusal', message }]);
   }
   const { claim = null, skipped = [] } = choice ?? {};
-  const creating = `creating ${forkMember} from ${choice === null ? 'the backup' : (claim ?? 'the copied volumes')}`;
+  const creating = `creating ${forkMember} from ${claim ?? 'the backup'}`;
   const without = `, without ${skipped.join(', ')}, which no node can mount: the other volumes are of a majority`;
   const event =
     skipped.length === 0
@@ -88,10 +88,7 @@ function contentOf({ inspections = [] }: Observed, claim: string): VolumeContent
   return inspections.find((one) => one.claim === claim && one.current)?.content ?? AWAITED;
 }
 
-/**
- * Returns null if the instance has no data. Earlier versions of the operator started members at
- * this stage.
- */
+/** Returns null if the instance has no data. A member that exists already reports that itself. */
 function blockerIn(observed: Observed, instance: Instance): Blocker | null {
   const claim = claimName(instance.name);
   const remedy = 'delete the claim';
@@ -104,7 +101,6 @@ function blockerIn(observed: Observed, instance: Instance): Blocker | null {
   const content = contentOf(observed, claim);
   if (content.kind === 'empty') return null;
   if (content.kind === 'data') return occupied(claim, `holds cluster ${content.clusterId}`);
-  if (content.kind === 'unsupported') return occupied(claim, 'may hold data, and the image is too old to tell');
   return unreported(claim, content, remedy);
 }
 

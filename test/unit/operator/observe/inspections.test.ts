@@ -26,7 +26,7 @@ it.each([
   [0, '{"clusterId":null}', 'empty'],
   [0, '', 'failed'],
   [0, '{"clusterId":"c"}', 'failed'],
-  [2, 'unknown option', 'unsupported'],
+  [2, 'unknown option', 'failed'],
   [3, 'it is locked', 'failed'],
 ])('exit code %i with %j is %s, also while the container runs again', (exitCode, message, kind) => {
   const terminated = { exitCode, message };

@@ -86,7 +86,6 @@ describe('of several sources', () => {
       { a: data(1), b: data(2, { clusterId: 'x' }) },
       /^BootstrapRefused: .*a of old, b of x/,
     ],
-    ['an earlier image chooses by itself', { a: { kind: 'unsupported' }, b: ELSEWHERE }, /^foo-1 from all/],
   ])('%s', (_, contents, expected) => {
     expect(outcome(scene({ fromVolumes: Object.keys(contents) }, contents))).toMatch(expected);
   });
@@ -102,14 +101,13 @@ describe.each<[string, BootstrapSource]>([
   it.each<[string, Scene, RegExp]>([
     ['an empty volume', beside(EMPTY), /^foo-2 from/],
     ['a lost volume', beside(AWAITED, kept(1, { claim: { phase: 'Lost' } })), /^foo-2 from/],
-    ['an empty member of an earlier operator', beside(AWAITED, member(1, { role: 'none' })), /^foo-2 from/],
+    ['an empty member that runs already', beside(AWAITED, member(1, { role: 'none' })), /^foo-2 from/],
     ['a volume that is not read yet', beside(AWAITED), /^NotBootstrapped/],
     ['a volume that is being deleted', beside(EMPTY, kept(1, { claim: { deleting: true } })), /^NotBootstrapped/],
     ['a volume without a node', beside(ELSEWHERE), /^BootstrapWaits: .*data-foo-1-0.*delete the claim/],
     ['a pod of the earlier cluster', beside(EMPTY, kept(1, { pod: {} })), /^BootstrapWaits: .*foo-1-0/],
     ['a volume with data', beside(data(2)), /^BootstrapRefused: .*data-foo-1-0 holds cluster old/],
     ['a member with data', beside(AWAITED, member(1)), /^BootstrapRefused: .*data-foo-1-0 holds cluster/],
-    ['a volume that the image cannot read', beside({ kind: 'unsupported' }), /^BootstrapRefused: .*too old/],
     [
       'a stray claim',
       { ...scene(source, {}), observed: { strayClaims: ['data-foo-1-7'] } },

@@ -108,7 +108,10 @@ export const clusterStatus = z
     bootstrapMember: namedMember
       .describe('The only member that may bootstrap the cluster. Not set if the cluster is older than this object.')
       .exactOptional(),
-    founder: namedMember.describe('Deprecated: the former name of bootstrapMember.').exactOptional(),
+    // Without this field, the API server would prune a stored value before the operator reads it.
+    founder: namedMember
+      .describe('No longer set. The operator moves a stored value to bootstrapMember.')
+      .exactOptional(),
     formed: z
       .boolean()
       .describe(

@@ -141,7 +141,7 @@ function originOf(
   const bootstrap = resource.status.bootstrap ?? (hasBegun ? resource.bootstrap : undefined);
   return {
     ...(clusterId === undefined ? {} : { clusterId }),
-    ...(bootstrapMember === undefined ? {} : { bootstrapMember, founder: bootstrapMember }),
+    ...(bootstrapMember === undefined ? {} : { bootstrapMember }),
     ...(isFormed(resource.status) || reportsData(state, view) ? { formed: true } : {}),
     ...(isForking ? { forkMember, ...(forkVolume === undefined ? {} : { forkVolume }) } : {}),
     ...(bootstrap === undefined ? {} : { bootstrap }),

@@ -301,3 +301,10 @@ describe('conditions', () => {
     expect(planned(scene)).toEqual(planned(scene));
   });
 });
+
+it('a stored status.founder moves to status.bootstrapMember', () => {
+  const founder = { name: 'foo-1', id: '100' };
+  const { status } = planned({ members: three, status: { clusterId: CLUSTER_ID, founder } });
+  expect(status.bootstrapMember).toEqual(founder);
+  expect(status).not.toHaveProperty('founder');
+});

@@ -107,7 +107,7 @@ function viewMember(member: ConfiguredMember, leader: MemberAnswer, instances: I
   const present = answer?.memberId === member.id && answer.role !== 'removed';
   const quarantine = present ? answer.quarantine : null;
   const stuck = present ? (answer.stuck ?? member.stuck ?? null) : null;
-  // The leader may not know of either yet, and an older leader never learns that a member is stuck.
+  // The leader may not know of either yet.
   const reportedHealthy = member.healthy === true && quarantine === null && stuck === null;
   const follows = present && answer.term === leader.term && answer.leaderId === leader.memberId;
   const pod = instance?.pod ?? null;

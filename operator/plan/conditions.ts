@@ -119,7 +119,7 @@ function zoneConditions({ observed: { zones } }: ReconcileState, view: ClusterVi
     return condition('True', 'InZone', `${view.leader.name} leads in ${preferred}`);
   if (error !== null) return condition('Unknown', 'ZoneUnknown', error);
   if (inZone.length > 0) {
-    const message = `${inZone.join(' or ')} will lead once it has been healthy and up to date for a while; servers before 0.5.0 ignore the zone`;
+    const message = `${inZone.join(' or ')} will lead once it has been healthy and up to date for a while`;
     return condition('False', 'AwaitingTransfer', message);
   }
   const places = view.voters.map(({ name }) => `${name} in ${ofMembers.get(name) ?? 'no zone'}`);

@@ -245,8 +245,8 @@ export interface ConfiguredMember {
 /** Why a member must not serve its data. */
 export interface Quarantine {
   /**
-   * `set-back`, `diverged-log`, `diverged-state`, `damaged`, `unreadable`, a kind that only later
-   * servers know, or `unknown`: the server is too old to report it.
+   * `set-back`, `diverged-log`, `diverged-state`, `damaged`, `unreadable`, or a kind that only later
+   * servers know.
    */
   readonly kind: string;
   /** The kind and what was found, for messages only. */
@@ -270,12 +270,12 @@ export interface ObservedArchive {
 
 /** What a member reports even before its first snapshot has told it its cluster. */
 export interface CatchingUp {
-  /** Its own disk. Servers before 0.7.0 leave out the size of the file system. */
+  /** Its own disk. */
   readonly disk?: NonNullable<ConfiguredMember['disk']> & {
     readonly totalBytes?: number | undefined;
     readonly slowSyncMillis?: number | undefined;
   };
-  /** Why the member is stuck. Members that make progress, and older servers, leave this out. */
+  /** Why the member is stuck. Members that make progress leave this out. */
   readonly stuck?: string;
   /** How far the snapshot is that the member receives, for messages. */
   readonly snapshot?: string;
@@ -297,7 +297,7 @@ export interface MemberAnswer extends CatchingUp {
   readonly changing: boolean;
   /** Null means that the member may serve. */
   readonly quarantine: Quarantine | null;
-  /** Why the member is not ready, for messages. Older servers leave this out. */
+  /** Why the member is not ready, for messages. */
   readonly notReady?: string;
   /** What is or lately was wrong with the member's clock, for messages only. */
   readonly clockProblem?: string | undefined;

@@ -81,7 +81,7 @@ function restore({ spec }: GraveyarCluster, into: readonly string[]): Task | nul
   return {
     name: INIT_CONTAINER.restore,
     args: ['backup', 'restore', `--from=${access.url}`, ...flags, ...into, '--if-empty'],
-    // Images before 0.6.0 ignore this variable, but would refuse a flag.
+    // A flag in place of this variable would change the template, and restart a running restore.
     env: [...access.env, { name: 'GRAVEYAR_RESTORE_METRICS', value: `[${ALL_INTERFACES}]:${PORTS.metrics}` }],
     volumeMounts: [...access.mounts],
   };

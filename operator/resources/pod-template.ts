@@ -45,7 +45,7 @@ export function templateHash(cluster: GraveyarCluster): string {
 
 /**
  * Returns the part of the template that the hash covers. The labels that {@link inherit} derives
- * are not worth a restart, so members of earlier operators get them with their next template.
+ * are not worth a restart, so a member that lacks them gets them with its next template.
  */
 export function unhashedTemplate(cluster: GraveyarCluster, member: string): PodTemplate {
   return {

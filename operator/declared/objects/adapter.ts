@@ -26,7 +26,7 @@ export interface Work {
   readonly position: number;
   /** The events that a script has handled since its last reset. */
   readonly handled: number;
-  /** Whether the receiver has accepted an event since the last save, if the server tells. */
+  /** Whether a webhook's receiver has accepted an event since the last save. */
   readonly hasAccepted?: boolean | undefined;
   /** Whether the search for events has ended at one that is not accepted yet. */
   readonly isAtEvent?: boolean;

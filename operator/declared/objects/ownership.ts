@@ -3,8 +3,8 @@
  * resource, and is backed up and restored together with its object.
  *
  * Each ownership record is a role that allows nothing, with JSON in place of a stream id. Roles are
- * used because no GraveyarUser can change them, and because servers of every release keep them.
- * The records are a stored format, which `../FORMAT.md` describes.
+ * used because no GraveyarUser can change them. The records are a stored format, which
+ * `../FORMAT.md` describes.
  */
 import * as z from 'zod';
 import type { AccessClient, Role } from '../../../src/client/access-client.ts';

@@ -9,7 +9,7 @@ type Probation = Ownership['probation'];
 
 /**
  * After this time, it is enough that the position has advanced. A search for the first event may
- * take hours, and servers before 0.6.0 do not say whether a receiver has accepted an event.
+ * take hours.
  */
 const SEARCH_MILLIS = 60_000;
 

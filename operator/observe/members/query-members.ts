@@ -107,10 +107,9 @@ export function answerOf(state: ClusterState, member: string): Answer {
 }
 
 /** The text has no count of events, which would change the status with every query. */
-function catchingUp({ stuck = null, snapshot = null, disk, members, memberId }: ClusterState): CatchingUp {
-  const own = disk ?? members.find(({ id }) => id === memberId)?.disk;
+function catchingUp({ stuck = null, snapshot = null, disk }: ClusterState): CatchingUp {
   return {
-    ...(own && { disk: own }),
+    ...(disk && { disk }),
     ...(stuck === null ? {} : { stuck }),
     ...(snapshot && { snapshot: describeShare(snapshot.received, snapshot.total, snapshot.secondsLeft) }),
   };

@@ -230,7 +230,7 @@ function replicatingOf(observed: Observed, instance: Instance): ConditionState {
   if (refused !== null) return refused;
   if (answer.leaderId === null) return no('PrimaryUnreachable', `${cause}. The primary may still be serving`);
   if (pod?.state !== 'ready') return no('StandbyBehind', cause);
-  if (answer.lagSeconds === undefined) return no('StandbyUnusable', `${name} must be a learner of 0.5.0 or later`);
+  if (answer.lagSeconds === undefined) return no('StandbyUnusable', `${name} must be a learner`);
   const behind = [`${name} is over ${LAG_SECONDS_MAX} s behind`, fullDiskReason(instance) ?? []].flat().join(': ');
   if (answer.lagSeconds > LAG_SECONDS_MAX) return no('StandbyBehind', behind);
   return { status: 'True', reason: 'StandbyCurrent', message: `${name} follows cluster ${answer.clusterId}` };

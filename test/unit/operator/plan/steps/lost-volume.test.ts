@@ -101,11 +101,6 @@ describe('a quarantined member', () => {
       'nothing',
     ],
     [
-      'keeps its volume if the server is too old to report the kind',
-      { members: [member(1), kept('unknown'), member(3)] },
-      'nothing',
-    ],
-    [
       'keeps its volume if only later versions know the kind',
       { members: [member(1), kept('from-the-future'), member(3)] },
       'nothing',

@@ -113,7 +113,7 @@ export class StoreUsers {
         await this.#revoke(name, ({ description }) => description.startsWith(ISSUER));
       }
     }
-    const kept = new Set([...names].map(roleOf));
+    const kept = new Set(names.values().map(roleOf));
     const isUnused = (role: string): boolean =>
       role.startsWith(CLUSTER_PREFIX)
         ? !this.#isOtherOwner(role) && (role !== this.#ownerRole || wanted.size === 0)

@@ -58,7 +58,7 @@ export async function syncUsers(
     if ('reason' in admission) refused.set(object, { ...admission, statusFields: {} });
     else admitted.set(object, admission);
   }
-  await sync.store?.keepOnly(new Set([...admitted.values()].map(({ user }) => userName(user))));
+  await sync.store?.keepOnly(new Set(admitted.values().map(({ user }) => userName(user))));
   for (const [object, result] of refused) results.set(object, result);
   for (const [object, one] of admitted) {
     results.set(object, await syncUser(sync, one).catch((error: unknown) => failed(sync, error)));

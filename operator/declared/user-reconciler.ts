@@ -138,7 +138,7 @@ export class UserReconciler {
     results: ReadonlyMap<UserObject, SyncResult>,
     limits: CallLimits,
   ): Promise<boolean> {
-    if (![...results.values()].some(({ reason }) => reason.endsWith('NotAllowed'))) return false;
+    if (!results.values().some(({ reason }) => reason.endsWith('NotAllowed'))) return false;
     const live = await this.#options.api.get(clusterKind, refOf(cluster), limits);
     return live.metadata?.generation !== cluster.metadata?.generation;
   }

@@ -108,8 +108,7 @@ export class ObjectCache<T extends KubernetesObject> {
     this.#objects.set(key, kept);
     const group = this.#groupOf(kept);
     if (group !== null) {
-      const members = this.#groups.get(group) ?? new Set();
-      this.#groups.set(group, members.add(key));
+      this.#groups.getOrInsertComputed(group, () => new Set()).add(key);
     }
     for (const listener of this.#listeners) listener(kept, before);
   }

@@ -78,7 +78,7 @@ export function observeCluster(
       claim: claim.metadata?.name ?? '',
       uid: claim.metadata?.uid ?? '',
     })),
-    answers: new Map([...answers].map(([name, answer]) => [name, withAdvice(cluster, answer)])),
+    answers: new Map(answers.entries().map(([name, answer]) => [name, withAdvice(cluster, answer)])),
     unusableSecrets,
     overdueRevocation,
     zones,

@@ -56,7 +56,7 @@ export function nextTls(facts: MoveFacts): NextTls {
   const { secrets, move } = recorded;
   if (move === undefined && isEqual(secrets, wanted)) return atOnce;
   const isBroken = foundIn(facts, secrets).some((one) => 'error' in one || one.until <= Date.parse(now));
-  const isForbidden = [...found.values()].some((one) => 'error' in one && one.isForbidden === true);
+  const isForbidden = found.values().some((one) => 'error' in one && one.isForbidden === true);
   if (move === undefined && (isBroken || isForbidden)) return atOnce;
   const [error] = foundIn(facts, wanted).flatMap((one) => ('error' in one ? one.error : []));
   if (error !== undefined) return { tls: recorded, error };

@@ -100,7 +100,7 @@ function available(state: ReconcileState, view: ClusterView | null): ConditionSt
     return { status: 'False', reason: 'LeaderNotReady', message };
   }
   if (mayHaveLeader(state, observed.resource.status.clusterId)) {
-    const advice = [...state.instances.values()].some(mayBeBlocked) ? '; check network policies' : '';
+    const advice = state.instances.values().some(mayBeBlocked) ? '; check network policies' : '';
     const message = `the operator reaches too few members to confirm a leader${advice}`;
     return { status: 'Unknown', reason: 'MembersUnreachable', message };
   }

@@ -74,7 +74,7 @@ export const RULES: Rules = {
     const { status } = observed.resource;
     const { clusterId, bootstrapMember } = status;
     if (clusterId === undefined || bootstrapMember === undefined || isFormed(status)) return null;
-    if (hiddenClaims(observed).length > 0 || [...instances.values()].some(mayHoldData)) return null;
+    if (hiddenClaims(observed).length > 0 || instances.values().some(mayHoldData)) return null;
     const instance = instances.get(bootstrapMember.name);
     if (instance?.answer.kind !== 'waiting' || instance.claim?.deleting === true) return null;
     return String(instance.answer.memberId) === bootstrapMember.id ? instance : null;

@@ -81,7 +81,7 @@ function reportsData({ observed, instances }: ReconcileState, view: ClusterView 
   const { clusterId } = observed.resource.status;
   return (
     view !== null ||
-    [...instances.values()].some(({ answer, statefulSet, claim, number }) => {
+    instances.values().some(({ answer, statefulSet, claim, number }) => {
       if (answer.kind !== 'member' || number === STANDBY_NUMBER) return false;
       if (clusterId !== undefined) return answer.clusterId === clusterId;
       return statefulSet !== null && claim?.deleting !== true;

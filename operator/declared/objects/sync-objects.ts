@@ -102,7 +102,7 @@ async function syncOne(
   if (object.metadata?.deletionTimestamp !== undefined) return deleteObject(sync, declared);
   const isUser = ({ kind, metadata }: UserObject): boolean =>
     kind === USER_KIND && metadata?.namespace === key.namespace && metadata.name === spec.user;
-  return syncObject(sync, declared, [...results].find(([one]) => isUser(one))?.[1].account);
+  return syncObject(sync, declared, results.entries().find(([one]) => isUser(one))?.[1].account);
 }
 
 function failed(sync: SyncContext, error: unknown): SyncResult {

@@ -40,13 +40,12 @@ export class MemberPool {
 
   /** The number of open connections. */
   get size(): number {
-    return [...this.#clusters.values()].reduce((sum, pods) => sum + pods.size, 0);
+    return this.#clusters.values().reduce((sum, pods) => sum + pods.size, 0);
   }
 
   /** A client that talks to this pod only. Do not keep it: the pool closes it. */
   clientOf(cluster: string, { podUid, address, serverName, tls }: MemberTarget): ClusterClient {
-    const pods = this.#clusters.get(cluster) ?? new Map<string, Pooled>();
-    this.#clusters.set(cluster, pods);
+    const pods = this.#clusters.getOrInsertComputed(cluster, () => new Map());
     const fingerprint = JSON.stringify([address, serverName, tls?.version ?? null]);
     const pooled = pods.get(podUid);
     if (pooled?.fingerprint === fingerprint) return pooled.client.cluster;

@@ -56,7 +56,7 @@ export async function fetchMemberStatuses(
   if (read instanceof SecretUnreadable) {
     pool.retain(clusterKey, new Set());
     const answer = { kind: 'unreachable', reason: read.message } as const;
-    const answers = new Map([...targets.keys()].map((member) => [member, answer] as const));
+    const answers = new Map(targets.keys().map((member) => [member, answer] as const));
     return { targets, answers, secretError: read.message };
   }
   for (const [name, pod] of own) targets.set(name, targetOf(cluster, pod, read, addressOf));

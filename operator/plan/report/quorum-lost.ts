@@ -54,11 +54,7 @@ export function mayHaveLeader(state: ReconcileState, clusterId: string): boolean
   // The operator does not query a pod that has lost its labels.
   if (state.observed.unlabelled.some(({ object }) => object === 'pod')) return true;
   // A ready pod is proof enough, and the members that answer may have an outdated list of voters.
-  if (
-    [...state.instances.values()].some(
-      (instance) => isRunningButUnreachable(instance) && instance.pod?.state === 'ready',
-    )
-  )
+  if (state.instances.values().some((instance) => isRunningButUnreachable(instance) && instance.pod?.state === 'ready'))
     return true;
   const voters = votersOf(state, clusterId);
   const unreachable = voters.flatMap(({ instance }) =>
@@ -67,7 +63,7 @@ export function mayHaveLeader(state: ReconcileState, clusterId: string): boolean
   const answers = voters.flatMap(({ answer }) => answer ?? []);
   const led = answers.filter(({ leaderId, stuck }) => leaderId !== null && stuck !== 'leader');
   if (unreachable.length === 0 || unreachable.length + led.length < majority(voters.length)) return false;
-  const isAnyReady = [...state.instances.values()].some(isServerReady);
+  const isAnyReady = state.instances.values().some(isServerReady);
   // The last report of a silent node counts only while no member contradicts it.
   return isAnyReady && (answers.length === 0 || led.length > 0);
 }

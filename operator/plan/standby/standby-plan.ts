@@ -108,7 +108,7 @@ function standbyOf({ observed, instances }: ReconcileState): Standby {
     instance,
     record,
     replicating: replicatingOf(observed, instance),
-    otherClaims: [...[...instances.keys()].map(claimName), ...hiddenClaims(observed)],
+    otherClaims: [...instances.keys().map(claimName), ...hiddenClaims(observed)],
     refusal: isAsked ? promotionRefusal(instance, record) : null,
   };
 }

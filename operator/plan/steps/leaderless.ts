@@ -69,7 +69,7 @@ function memberNames({ observed, instances }: ReconcileState, clusterId: string)
  */
 export function updateWithoutLeader(state: ReconcileState): Decision | null {
   const { templateHash, resource, secretError } = state.observed;
-  const kept = [...state.instances.values()].some(({ claim }) => claim?.kept === true);
+  const kept = state.instances.values().some(({ claim }) => claim?.kept === true);
   const alone = state.instances.size === 1 || (!kept && !isFormed(resource.status));
   for (const instance of state.instances.values()) {
     if (

@@ -85,9 +85,7 @@ function restoringInstance({ observed, instances }: ReconcileState): Instance | 
  * cluster. The running pod is not touched.
  */
 export function endFork({ instances }: ReconcileState): Decision | null {
-  const instance = [...instances.values()].find(
-    ({ statefulSet }) => statefulSet?.forks === true && !statefulSet.deleting,
-  );
+  const instance = instances.values().find(({ statefulSet }) => statefulSet?.forks === true && !statefulSet.deleting);
   if (instance === undefined) return null;
   const step = { kind: 'apply-stateful-set', member: instance.name } as const;
   return doStep('Bootstrapping', step, 'UpdatingMember', `removing the init containers of ${instance.name}`);

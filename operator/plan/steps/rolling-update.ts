@@ -8,7 +8,7 @@
  */
 import { unhealthyReason } from '../cluster-view.ts';
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
-import type { Subreconciler, Decision, StateWithLeader, ReconcileState, ProgressReason } from '../subreconciler.ts';
+import type { Subreconciler, Decision, StateWithLeader, ReconcileState } from '../subreconciler.ts';
 import { doStep, block, wait } from '../subreconciler.ts';
 import type { ObservedPod } from '../observed.ts';
 import { mayHaveLeader } from '../report/quorum-lost.ts';
@@ -31,20 +31,16 @@ const OUTAGE_MILLIS = 30_000;
 const LOW_MEMORY_TRIAL_MILLIS = 60_000;
 
 /** Returns the next step of a member's update, or null while its pod is being replaced. */
-export function updateNext(
-  { observed: { templateHash } }: ReconcileState,
-  instance: Instance,
-  progress: ProgressReason = 'RollingUpdate',
-): Decision | null {
+export function updateNext({ observed: { templateHash } }: ReconcileState, instance: Instance): Decision | null {
   const { name, statefulSet, pod } = instance;
   if (statefulSet === null || statefulSet.deleting) return null;
   if (statefulSet.templateHash !== templateHash) {
     const step = { kind: 'apply-stateful-set', member: name } as const;
-    return doStep(progress, step, 'UpdatingMember', `updating ${name} to template ${templateHash}`);
+    return doStep('RollingUpdate', step, 'UpdatingMember', `updating ${name} to template ${templateHash}`);
   }
   if (pod === null || pod.deleting) return null;
   const step = { kind: 'delete-pod', member: name, podUid: pod.uid } as const;
-  return doStep(progress, step, 'RestartingMember', `restarting ${name} with template ${templateHash}`);
+  return doStep('RollingUpdate', step, 'RestartingMember', `restarting ${name} with template ${templateHash}`);
 }
 
 /** Returns whether the member has no running process, so that stopping it costs nothing. */
@@ -59,7 +55,7 @@ export function isDown({ pod, answer }: Instance): boolean {
  * little memory, one restart is enough.
  */
 function unprovenMember({ observed, instances, view }: StateWithLeader): Instance | undefined {
-  return [...instances.values()].find((instance) => {
+  return instances.values().find((instance) => {
     const { pod, name, answer } = instance;
     if (pod === null || pod.deleting || pod.state === 'unscheduled') return false;
     if (pod.templateHash !== observed.templateHash || pod.oldRevision || answer.kind === 'waiting') return false;

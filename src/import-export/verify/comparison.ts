@@ -70,10 +70,14 @@ export class Comparison {
     this.order = new StreamOrder(options.keepRevisions || options.parser.mapsRevision);
   }
 
-  /** Returns the statement, which is prepared once. */
-  sql(text: string): StatementSync {
-    if (!this.#statements.has(text)) this.#statements.set(text, this.database.prepare(text));
-    return this.#statements.get(text) as StatementSync;
+  /** Returns the statement, which is prepared once. To iterate, use {@link rows}. */
+  sql(text: string): Omit<StatementSync, 'iterate'> {
+    return this.#statements.getOrInsertComputed(text, () => this.database.prepare(text));
+  }
+
+  /** Iterates over a query. A statement has only one cursor, so each loop gets its own. */
+  rows<Row>(text: string, parameters: Record<string, string> = {}): Iterable<Row> {
+    return this.database.prepare(text).iterate(parameters) as Iterable<Row>;
   }
 
   /** Whether the file has a line of the stream. */

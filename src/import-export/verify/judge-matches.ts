@@ -26,7 +26,7 @@ export async function judgeMatches(comparison: Comparison): Promise<void> {
   let newest = Number(comparison.sql('SELECT max(max(time), 1) AS time FROM lines').get()?.['time']);
   let previous = { line: 0, position: -1, createdAt: 0 };
   let [count, goesBack] = [0, false];
-  for (const match of comparison.sql(MATCHES).iterate() as Iterable<Match>) {
+  for (const match of comparison.rows<Match>(MATCHES)) {
     const { stream, line, revision, position, createdAt, time } = match;
     const place = { stream, line, revision };
     const field = keepRevisions && match.version !== revision ? 'revision' : changedField(match);
@@ -45,7 +45,7 @@ export async function judgeMatches(comparison: Comparison): Promise<void> {
     // The progress and Ctrl-C need the event loop.
     if (++count % 10_000 === 0) await yieldToEventLoop().then(() => stopIfInterrupted(interrupted));
   }
-  for (const place of goesBack ? (comparison.sql(REORDERED).iterate() as Iterable<Match>) : [])
+  for (const place of goesBack ? comparison.rows<Match>(REORDERED) : [])
     comparison.fail('reorderedStreams', place, 'from here on, the stream itself has another order');
 }
 

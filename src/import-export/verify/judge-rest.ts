@@ -32,7 +32,7 @@ export async function judgeRest(comparison: Comparison, stream: string): Promise
   const mayHaveExpired = state === 'found' ? await expiryOf(comparison, stream, metadata ?? {}) : () => false;
   const expired: Unmatched[] = [];
   let index = 0;
-  for (const row of comparison.sql(UNMATCHED).iterate({ stream }) as Iterable<Unmatched>) {
+  for (const row of comparison.rows<Unmatched>(UNMATCHED, { stream })) {
     const { line, id, content } = row;
     const place = { stream, line };
     if (id === 'metadata') {

@@ -32,8 +32,8 @@ export async function matchEvents(comparison: Comparison, seesAll: boolean, onMa
   };
   const scans = seesAll && ((await lastPosition(client, limits)) ?? 0) < SCAN_RATIO_MAX * comparison.events;
   for await (const batch of scans ? client.readAll(limits).batches() : []) batch.forEach(take);
-  const streams = comparison.sql('SELECT DISTINCT stream FROM lines WHERE position ISNULL').iterate();
-  await forEachConcurrently(streams as Iterable<{ stream: string }>, async ({ stream }) => {
+  const streams = comparison.rows<{ stream: string }>('SELECT DISTINCT stream FROM lines WHERE position ISNULL');
+  await forEachConcurrently(streams, async ({ stream }) => {
     try {
       try {
         for await (const event of scans ? [] : client.readStream(stream, limits)) take(event);

@@ -1,5 +1,6 @@
 // `graveyar import --verify` compares a file with the store.
 import { describe, expect, it, vi } from 'vitest';
+import { IDS_PER_PROBE } from '../../../src/import-export/probes.ts';
 import { importInto } from '../../support/client/import-into.ts';
 import { eventId } from '../../support/events.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
@@ -214,6 +215,18 @@ describe.each([
     expect(await verify(target, [link])).toEqual({ code: 1, changed: 1 });
     expect(await verify(target, [{ ...file[1], dataText: '0@b' }])).toEqual({ code: 1, changed: 1 });
   });
+});
+
+it('judges several streams at once that have each lost more events than one probe asks for', async () => {
+  const target = await serviceOfTest();
+  const length = IDS_PER_PROBE + 10;
+  const streams = ['a', 'b', 'c'].map((stream, at) =>
+    Array.from({ length }, (_, n) => ({ stream, id: eventId(at * length + n), type: 't' })),
+  );
+  const stored = streams.flatMap((lines) => lines.slice(0, -1));
+  expect(await importInto(target, textOf(stored))).toMatchObject({ code: 0 });
+  for (const stream of 'abc') await target.client().setStreamMetadata(stream, { maxCount: 1 });
+  expect(await verify(target, streams.flat())).toEqual({ code: 1, equal: 3, missing: 3, expired: 3 * (length - 2) });
 });
 
 it('lists the streams that the file lacks, but no deleted ones, on request', async () => {

@@ -15,6 +15,7 @@
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
 import { isStoreError } from '../domain/errors.ts';
 import { validateStreamAppend } from '../domain/validate/validate-append.ts';
+import { printable } from '../lib/text/printable.ts';
 import { rawMembers } from '../lib/text/raw-members.ts';
 import { formatEventTime } from '../lib/text/event-time.ts';
 
@@ -45,6 +46,11 @@ export interface EventLine {
  */
 export class EventLineError extends Error {
   override readonly name = 'EventLineError';
+
+  /** The message may quote the file, whose text must not begin a line of the output. */
+  constructor(message: string, options?: ErrorOptions) {
+    super(printable(message), options);
+  }
 }
 
 /**

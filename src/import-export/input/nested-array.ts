@@ -3,6 +3,7 @@
  * strings and brackets end. Memory is bounded by a chunk, whatever the object holds.
  */
 import { CommandFailure } from '../../exit/failure.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import { BETWEEN, ENDS_EARLY } from './element-source.ts';
 
@@ -102,6 +103,6 @@ class ArrayFinder {
   }
 
   #mistake(problem: string): CommandFailure {
-    return new CommandFailure(`--array ${this.#path}: ${problem}`);
+    return new CommandFailure(`--array ${this.#path}: ${printable(problem)}`);
   }
 }

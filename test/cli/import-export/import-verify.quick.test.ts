@@ -229,6 +229,21 @@ it('judges several streams at once that have each lost more events than one prob
   expect(await verify(target, streams.flat())).toEqual({ code: 1, equal: 3, missing: 3, expired: 3 * (length - 2) });
 });
 
+it.each<[string, Line, string[]?]>([
+  ['a field of an event', { stream: 'a', type: 't', 'x\nforged': 1 }],
+  ['a field of metadata', { stream: 'a', streamMetadata: { 'x\nforged': 1 } }],
+  ['the name of an array', { 'x\nforged': [{}] }],
+  ['the name of another array', { 'x\nforged': [{}] }, ['--array', 'events']],
+  ['a time', { stream: 'a', type: 't', createdAt: 'x\nforged' }],
+])('lets no file begin a line of the output with %s', async (_, line, more = []) => {
+  const target = await serviceOfTest();
+  for (const flags of [[], ['--dry-run'], ['--verify']]) {
+    const { code, stdout, stderr } = await importInto(target, textOf([line]), '--keep-times', ...more, ...flags);
+    expect([code, stdout + stderr]).toEqual([1, expect.stringContaining('x\\nforged')]);
+    expect(stdout + stderr).not.toMatch(/^\s*forged/m);
+  }
+});
+
 it('lists the streams that the file lacks, but no deleted ones, on request', async () => {
   const target = await serviceOfTest();
   await importInto(target, textOf(events('a1 b2 c3')));

@@ -18,6 +18,8 @@ import type { Terminal } from '../terminal.ts';
 import { reportText } from './verify-text.ts';
 
 const CODES = { passed: 200, violated: 409, undecided: 503 };
+/** The HTTP probes of Litmus can send only GET. */
+const START_ROUTES = ['POST /start', 'GET /start'];
 const CONNECTIONS_MAX = 64;
 const TURN_MILLIS = 100;
 
@@ -36,10 +38,10 @@ export async function serveVerdicts(
     if (route === 'GET /status') {
       const report = runs.verifier.report();
       answer(response, report.violations.length === 0 ? CODES.passed : CODES.violated, report);
-    } else if (route === 'POST /start' || route === 'GET /verdict') {
-      waiting.set(response, route === 'POST /start');
+    } else if (START_ROUTES.includes(route) || route === 'GET /verdict') {
+      waiting.set(response, START_ROUTES.includes(route));
       response.on('close', () => waiting.delete(response));
-    } else answer(response, 404, { routes: ['POST /start', 'GET /status', 'GET /verdict'] });
+    } else answer(response, 404, { routes: [...START_ROUTES, 'GET /status', 'GET /verdict'] });
   });
   server.maxConnections = CONNECTIONS_MAX;
   // Without a host, Node listens everywhere, also on a machine without IPv6.

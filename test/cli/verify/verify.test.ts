@@ -2,18 +2,24 @@
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { parse } from 'yaml';
+import { readText } from '../../../src/build/checkout.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { newState, StateFile } from '../../../src/verify/state.ts';
 import type { RunState } from '../../../src/verify/state.ts';
 import { Verifier } from '../../../src/verify/verifier.ts';
 import type { Report } from '../../../src/verify/verifier.ts';
+import { codeBlocks } from '../../docs/markdown.ts';
 import { startLocal } from '../../support/cluster/local-servers.ts';
 import type { LocalServer } from '../../support/cluster/local-servers.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { outcomeOf, verifierOf } from '../../support/processes/verify-scene.ts';
+
+type Probe = { 'httpProbe/inputs': { url: string; method: object } };
+type ChaosEngine = { spec: { experiments: { spec: { probe: Probe[] } }[] } };
 
 const LONG = ['--duration', '1h', '--max-pause', '1h', '--json'];
 const SHORT = ['--duration', '100ms', '--max-pause', '1h', '--json'];
@@ -231,8 +237,8 @@ describe('--listen', () => {
     const all = await scene();
     const [port] = await freePorts(1);
     const start = () => all.verify(...LONG, '--listen', `127.0.0.1:${port}`, ...flags);
-    const ask = async (path: string) => {
-      const options = { method: path === 'start' ? 'POST' : 'GET', headers: { connection: 'close' } };
+    const ask = async (path: string, method = path === 'start' ? 'POST' : 'GET') => {
+      const options = { method, headers: { connection: 'close' } };
       const response = await fetch(`http://127.0.0.1:${port}/${path}`, options);
       return { status: response.status, ...((await response.json()) as Report) };
     };
@@ -262,6 +268,19 @@ describe('--listen', () => {
     const { client, ask } = await listening();
     await client.setStreamMetadata(await progress(client), { truncateBefore: 1 });
     expect(await ask('start')).toMatchObject({ status: 200 });
+  });
+
+  it("passes the probes of the manual's example for Litmus, which can send only GET", async () => {
+    const { client, ask } = await listening();
+    await client.setStreamMetadata(await progress(client), { truncateBefore: 1 });
+    expect(await ask('verdict')).toMatchObject({ status: 409 });
+    const example = codeBlocks(readText('docs/operating/chaos-test.md')).find(({ text }) => /ChaosEngine/.test(text));
+    const probes = (parse(example?.text ?? '') as ChaosEngine).spec.experiments.flatMap(({ spec }) => spec.probe);
+    expect(probes).toHaveLength(2);
+    for (const { 'httpProbe/inputs': probe } of probes) {
+      const { status } = await ask(new URL(probe.url).pathname.slice(1), 'GET');
+      expect(probe.method).toEqual({ get: { criteria: '==', responseCode: String(status) } });
+    }
   });
 
   it('gives no verdict without a fresh read-back', async () => {

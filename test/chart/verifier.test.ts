@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parseGraveyarCluster } from '../../operator/api/graveyar-cluster.ts';
 import { memberStatefulSet } from '../../operator/resources/member-stateful-set.ts';
 import { one } from '../support/operator/rendered-objects.ts';
+import { STANDBY_VALUES } from '../tooling/charts/chart-values.ts';
 import { CHART, Helm } from '../tooling/charts/helm.ts';
 
 type Labels = Record<string, string>;
@@ -42,4 +43,17 @@ it('shares no label with a member, but passes the network policy', async () => {
 
 it.each([false, true])('runs unless the store hibernates (%s)', async (hibernate) => {
   expect(one(await render({ hibernate }), 'Deployment')).toMatchObject({ spec: { replicas: hibernate ? 0 : 1 } });
+});
+
+it.each([
+  ['a primary', {}, true],
+  ['a store that hibernates', { hibernate: true }, true],
+  ['a standby', STANDBY_VALUES, false],
+  [
+    'a promoted standby',
+    { ...STANDBY_VALUES, standby: { ...STANDBY_VALUES.standby, promote: 'PrimaryIsStoppedOrCutOff' } },
+    true,
+  ],
+])('without an API server, renders the claim for %s only if it may hold a run', async (_, values, hasClaim) => {
+  expect((await render(values)).some(({ kind }) => kind === 'PersistentVolumeClaim')).toBe(hasClaim);
 });

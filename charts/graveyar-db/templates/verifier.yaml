@@ -8,6 +8,23 @@ them do not select it. Its user is in _values.tpl.
 {{- $selector := dict "graveyar.dev/verifier-of" $cluster }}
 {{- $identity := include "graveyar-db.client-secret" . }}
 {{- $metadata := dict "name" $name "namespace" .Release.Namespace "labels" (include "graveyar-db.labels" . | fromYaml) }}
+{{- $follows := include "graveyar-db.follows" . }}
+{{- $runs := not (or .Values.hibernate $follows) }}
+{{- /*
+Some storage classes bind a claim only for a pod, and `helm --wait` waits until each claim is bound.
+So without the pod, only a claim that has a volume stays, because it may hold an open run. Without
+an API server, as in Argo CD, a store that hibernates may have such a claim, and a standby has none.
+*/}}
+{{- $hasClaim := not $follows }}
+{{- if not $runs }}
+{{- with lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+{{- $hasClaim = false }}
+{{- range .items }}
+{{- if and (eq .metadata.name $name) .spec.volumeName }}{{ $hasClaim = true }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if $hasClaim }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -19,6 +36,7 @@ spec:
   storageClassName: {{ quote . }}
   {{- end }}
 ---
+{{- end }}
 apiVersion: v1
 kind: Service
 metadata:
@@ -33,7 +51,7 @@ metadata:
   {{- toYaml $metadata | nindent 2 }}
 spec:
   # A store that takes no appends on purpose would look like a pause.
-  replicas: {{ if or .Values.hibernate (include "graveyar-db.follows" .) }}0{{ else }}1{{ end }}
+  replicas: {{ ternary 1 0 $runs }}
   strategy: { type: Recreate }
   selector: { matchLabels: {{ toJson $selector }} }
   template:

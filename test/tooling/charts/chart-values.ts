@@ -130,3 +130,10 @@ export const FULL_OPERATOR_VALUES = {
   podLabels: { team: 'shop' },
   resources: { limits: { memory: '1Gi' } },
 };
+
+/** The values that make a new release a standby. */
+export const STANDBY_VALUES = {
+  peerDomain: 'west.example.com',
+  standby: { primaryDomain: 'east.example.com' },
+  networkPolicy: { otherSite: [{ ipBlock: { cidr: '10.1.0.0/16' } }] },
+};

@@ -120,7 +120,8 @@ function speaksHttp2(socket: Socket): boolean {
 /** Returns the bytes that have arrived. They stay in the socket. */
 function peek(socket: Socket): Buffer {
   if (socket.readableLength === 0) return Buffer.alloc(0);
-  const first = socket.read() as Buffer;
+  // Without a size, `read` returns only the first chunk.
+  const first = socket.read(socket.readableLength) as Buffer;
   socket.unshift(first);
   return first;
 }

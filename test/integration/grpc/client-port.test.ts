@@ -5,20 +5,23 @@ import type { IncomingMessage } from 'node:http';
 import { connect, constants, performServerHandshake } from 'node:http2';
 import type { ClientHttp2Session, IncomingHttpHeaders, Settings } from 'node:http2';
 import { request as secureRequest } from 'node:https';
-import { connect as connectSocket } from 'node:net';
-import type { Socket } from 'node:net';
+import { connect as connectSocket, createServer } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { CallTurns } from '../../../src/grpc/calls/limits/call-turns.ts';
 import {
   FLOOD_RESETS,
   FLOOD_RESETS_EACH_MAX,
   RAPID_RESETS_MAX,
   RESETS_PERIOD_MILLIS,
 } from '../../../src/grpc/calls/limits/rapid-resets.ts';
+import { openTransport } from '../../../src/grpc/grpc-js/call-transport.ts';
 import { HTTP_MILLIS, UNREAD_ANSWERS_MAX } from '../../../src/grpc/grpc-js/http-requests.ts';
 import { keepAlive, KEEPALIVE_MILLIS, KEEPALIVE_TIMEOUT_MILLIS } from '../../../src/grpc/grpc-js/http2-sessions.ts';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
+import type { ClosedConnection } from '../../../src/net/connection-gate.ts';
 import { planWorkers } from '../../../src/server/worker-plan.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { Logger } from '../../../src/telemetry/logger.ts';
@@ -35,6 +38,8 @@ const tls = fixedTls({ ...testTls, ca: null });
 const workers = planWorkers({ workers: 1, garbage: 256 * 1024 * 1024 });
 const WATCH = 'grpc.health.v1.Health/Watch';
 const GREETING = Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, Buffer.alloc(0))]);
+/** POST, http, / and the authority "a". A socket that is not read buffers only 64 KiB. */
+const SHORT_HEADERS = Buffer.of(0x83, 0x86, 0x84, 0x01, 0x01, 0x61);
 
 async function start(options: Partial<GrpcServerOptions>) {
   const reasons: unknown[] = [];
@@ -133,8 +138,7 @@ it.each([
 });
 
 /** Opens and resets calls, and then begins one more. `first` is the number of earlier calls. */
-function resets(first: number, count: number): Buffer {
-  const headers = callHeaders(`/${WATCH}`);
+function resets(first: number, count: number, headers = callHeaders(`/${WATCH}`)): Buffer {
   const open = (call: number): Buffer => frame(FRAME.headers, END_HEADERS, 2 * call + 1, headers);
   const reset = (call: number): Buffer => frame(FRAME.reset, 0, 2 * call + 1, Buffer.of(0, 0, 0, 8));
   const pairs = Array.from({ length: count }, (_, at) => [open(first + at), reset(first + at)]);
@@ -163,6 +167,40 @@ describe('a connection is closed, and the log says why', () => {
     connection.write(resets(calls, 1));
     await logged('cancelled more than 1000 calls within 10 s');
     await eventually('the end of the connection', () => connection.closed && server.liveCalls === 0);
+  });
+
+  it('for resets that have arrived in several chunks while it waited for its turn', async () => {
+    const clock = new ManualClock();
+    const closed = vi.fn<ClosedConnection>();
+    const transport = openTransport({
+      methods: [{ path: `/${WATCH}`, requestStream: false, responseStream: true }],
+      receive: () => undefined,
+      tls: null,
+      tlsOptional: false,
+      clock,
+      turns: new CallTurns(clock),
+      streamsPerConnectionMax: 100,
+      requestBytesMax: 1024,
+      uploadWindowBytes: 0,
+      handshakeRefused: () => undefined,
+      closed,
+    });
+    await using listener = createServer().listen(0, '127.0.0.1');
+    await once(listener, 'listening');
+    const client = connectSocket((listener.address() as AddressInfo).port, '127.0.0.1').on('error', () => undefined);
+    const [waiting] = (await once(listener, 'connection')) as [Socket];
+    try {
+      for (const chunk of [GREETING, resets(0, RAPID_RESETS_MAX + 1, SHORT_HEADERS)]) {
+        const expected = waiting.readableLength + chunk.length;
+        client.write(chunk);
+        await eventually('the chunk', () => waiting.readableLength === expected);
+      }
+      transport.accept(waiting);
+      await eventually('its turn', () => waiting.readableLength === 0 || waiting.destroyed);
+      expect(closed.mock.calls).toEqual([['127.0.0.1', expect.stringContaining('cancelled more than 1000 calls')]]);
+    } finally {
+      for (const socket of [client, waiting]) socket.destroy();
+    }
   });
 
   it.each(['first', 'later'])('at a lower limit during a flood, for resets in its %s bytes', async (when) => {

@@ -39,6 +39,10 @@ describe('packages', () => {
     expect(unknown).toEqual([]);
   });
 
+  it('may have any version if they are optional, because npm would refuse the whole SDK beside another', () => {
+    expect(new Set(Object.values(OPTIONAL_PEERS))).toEqual(new Set(['*']));
+  });
+
   it('are pinned to exact versions', () => {
     const versions = Object.entries(allPackages);
     expect(versions.filter(([, version]) => !/^(npm:[\w-]+@)?\d+\.\d+\.\d+$/.test(version))).toEqual([]);

@@ -13,7 +13,8 @@ export const ENTRY_POINTS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Packages that the application brings if it uses the subpath that imports them, with the versions
- * that work. All other packages are bundled.
+ * Packages that the application brings if it uses the subpath that imports them. All other packages
+ * are bundled. npm enforces the range of an optional peer even on an application that never imports
+ * that subpath, so each range is open, and the manual names the versions that work.
  */
-export const OPTIONAL_PEERS: Readonly<Record<string, string>> = { '@event-driven-io/emmett': '~0.42.0' };
+export const OPTIONAL_PEERS: Readonly<Record<string, string>> = { '@event-driven-io/emmett': '*' };

@@ -4,6 +4,7 @@
  * content.
  */
 import { open } from 'node:fs/promises';
+import zlib from 'node:zlib';
 
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
@@ -13,10 +14,8 @@ const TYPE = { zero: 0, whole: 1, first: 2, middle: 3, last: 4 } as const;
 const CHUNK_BLOCKS = 32;
 /** Callers need only the numbers with which a record begins. */
 const HEAD_BYTES = 64;
-const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, crc) => {
-  for (let bit = 0; bit < 8; bit += 1) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
-  return crc;
-});
+// The types of Node lack this function.
+const { crc32c } = zlib as unknown as { crc32c: (bytes: Uint8Array) => number };
 
 /**
  * Calls `visit` with at least the first 64 bytes of each complete record. The file may end in a cut
@@ -56,9 +55,9 @@ export async function readRecords(
   return null;
 }
 
-/** CRC-32C, which Node lacks, rotated and shifted as RocksDB stores it. */
+/** CRC-32C, rotated and shifted as RocksDB stores it. */
 function crcOf(bytes: Uint8Array): number {
-  const crc = ~bytes.reduce((sum, byte) => (CRC_TABLE[(sum ^ byte) & 0xff] ?? 0) ^ (sum >>> 8), ~0);
+  const crc = crc32c(bytes);
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }
 

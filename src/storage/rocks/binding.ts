@@ -10,8 +10,8 @@
  * - A batch takes effect when it is flushed, and is empty afterwards. It must be destroyed
  *   (`autoDestroy` does that), otherwise `close` waits for it.
  * - Iterators are streams. One that is not read to its end must be destroyed.
- * - The RocksDB write-ahead log cannot be synced. `flush` writes memtables to files and syncs
- *   those.
+ * - We never sync RocksDB's write-ahead log, although the binding can, because our own log makes
+ *   writes durable. `flush` writes memtables to files and syncs those.
  */
 import { createRequire } from 'node:module';
 
@@ -83,7 +83,7 @@ export interface RocksOptions {
   readonly writeBufferSize?: number;
   readonly maxWriteBufferNumber?: number;
   readonly tableBlockSize?: number;
-  /** The block cache has RocksDB's default of 32 MiB. */
+  /** True gives RocksDB's default cache, a HyperClockCache of 32 MiB. */
   readonly blockCache?: boolean;
   /** It must be false without a block cache. Open tables then hold these blocks themselves. */
   readonly tableCacheIndexAndFilterBlocks?: boolean;

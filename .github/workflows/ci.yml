@@ -16,7 +16,7 @@ jobs:
       # The tests mount file systems and run pods, whose overlays cannot lie on another overlay.
       options: --privileged --init --cgroupns host --volume /tmp
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The tests take earlier releases from the history.
           fetch-depth: 0
@@ -29,8 +29,8 @@ jobs:
     timeout-minutes: 30
     runs-on: macos-15
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: npm ci && npm test

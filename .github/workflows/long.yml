@@ -25,7 +25,7 @@ jobs:
       # The tests mount file systems and run pods, whose overlays cannot lie on another overlay.
       options: --privileged --init --cgroupns host --volume /tmp
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The tests take earlier releases from the history.
           fetch-depth: 0
@@ -49,11 +49,11 @@ jobs:
       SCYLLA_TABLETS: ${{ matrix.tablets }}
       TEST_CQL: 127.0.0.1:9042/datacenter1
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The tests take earlier releases from the history.
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: docker compose up --wait database

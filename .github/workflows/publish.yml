@@ -14,7 +14,7 @@ jobs:
       GH_TOKEN: ${{ github.token }}
       REGISTRY_HOST: ghcr.io
     steps:
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
       - run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY"
       - name: Push the image, and then the charts that name it
         run: |
@@ -34,7 +34,7 @@ jobs:
       # With this, npm proves which workflow publishes, and needs no stored token.
       id-token: write
     steps:
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: gh release download "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY"

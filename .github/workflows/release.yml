@@ -9,14 +9,14 @@ jobs:
     timeout-minutes: 90
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: azure/setup-helm@v4
-      - uses: docker/setup-qemu-action@v3
+      - uses: azure/setup-helm@v5
+      - uses: docker/setup-qemu-action@v4
       # Docker's default driver cannot write an OCI archive.
-      - uses: docker/setup-buildx-action@v3
+      - uses: docker/setup-buildx-action@v4
       - name: Check that the tag names the version
         run: test "$GITHUB_REF_NAME" = "v$(jq --raw-output .version package.json)"
       # publish.yml pushes to this registry. The names of images must be in lower case.
@@ -24,7 +24,7 @@ jobs:
           npm ci
           npm run release -- --to release --registry "ghcr.io/${GITHUB_REPOSITORY,,}" \
             --repository "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with: { name: release, path: release, retention-days: 1 }
   try:
     needs: build
@@ -34,7 +34,7 @@ jobs:
         runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { name: release }
       - run: sudo apt-get update && sudo apt-get install --yes skopeo
       - name: Start the image of this machine's architecture, and append to it
@@ -54,7 +54,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with: { name: release }
       - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --generate-notes ./*
         env:

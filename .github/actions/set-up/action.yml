@@ -8,18 +8,18 @@ runs:
         git config --global --add safe.directory "$GITHUB_WORKSPACE"
         apt-get update
         apt-get install --yes --no-install-recommends libatomic1 libc6-dev openssl iproute2
-    - uses: actions/setup-node@v4
+    - uses: actions/setup-node@v7
       with:
         node-version: 26
-    - uses: actions/setup-go@v5
+    - uses: actions/setup-go@v7
       with:
         go-version: '1.27'
         cache: false
-    - uses: actions/setup-java@v5
+    - uses: actions/setup-java@v6
       with:
         distribution: temurin
         java-version: 25
-    - uses: mamba-org/setup-micromamba@v2
+    - uses: mamba-org/setup-micromamba@v3
       with:
         init-shell: none
     # Debian 12 has older releases of GCC, Maven and Python.

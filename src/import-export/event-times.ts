@@ -45,7 +45,7 @@ const ORIGINAL_TIME = 'originalCreatedAt';
 const UNITS = { day: 86_400, hour: 3600, minute: 60 };
 
 export class EventTimes {
-  readonly #clock: Pick<Clock, 'nowMicros'>;
+  readonly #clock: Clock;
   /** The event with the latest time so far. No later event may get an earlier time. */
   #newest = { place: '', original: 0, time: 0 };
   #change: TimeChange | null = null;
@@ -53,7 +53,7 @@ export class EventTimes {
   #retimed: number;
 
   /** `earlier` has the changes of the runs that this one continues. */
-  constructor(clock: Pick<Clock, 'nowMicros'>, earlier: TimeChanges = { retimed: 0, timeChanges: [] }) {
+  constructor(clock: Clock, earlier: TimeChanges = { retimed: 0, timeChanges: [] }) {
     this.#clock = clock;
     this.#changes = earlier.timeChanges;
     this.#retimed = earlier.retimed;

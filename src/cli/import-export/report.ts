@@ -17,7 +17,7 @@ export function linesForPerson(result: StoreImportResult, { takeOver = false }: 
   const { findings, leftOut, users, subscriptions, projections } = result;
   const rank = ({ kind }: Finding): number => (kind === LOST_ACCESS ? 0 : 1);
   const lines = linesOf(findings.filter(({ needsPerson }) => needsPerson).sort((a, b) => rank(a) - rank(b)));
-  if (!takeOver && !result.isPlainCopy && users + subscriptions + projections.length > 0) {
+  if (!takeOver && users + subscriptions + projections.length > 0) {
     const objects = `${counted(users, 'user')}, ${counted(subscriptions, 'persistent subscription')}`;
     const states = `the states of ${counted(projections.length, 'projection')}`;
     lines.push(`${objects}, ${states} and the default ACL stay behind; --take-over brings them`);
@@ -37,7 +37,6 @@ export function linesOfOutcome(result: StoreImportResult, { dryRun = false }: St
   if (unlistedFindings > 0) lines.push(`${counted(unlistedFindings, 'further finding')} cannot be listed`);
   const notes = section('notes:', lines);
   const verified = 'verified: the events match the source';
-  if (result.isPlainCopy) return dryRun ? notes : [verified, ...notes];
   if (dryRun) {
     const work = `the metadata of ${counted(streams, 'stream')}, users, subscriptions and projections`;
     return [`the last step will take about ${Math.ceil(lastStepSeconds)} s for ${work}`, ...notes];

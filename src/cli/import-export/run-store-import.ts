@@ -17,11 +17,9 @@ import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { plainCopy } from '../../import-export/plain-copy/plain-copy.ts';
 import { newestTime } from '../../import-export/probes.ts';
 import { importStore } from '../../import-export/from-store/import-store.ts';
 import type { StoreImportResult } from '../../import-export/from-store/import-store.ts';
-import { CannotMove } from '../../import-export/from-store/move.ts';
 import type { StoreImportOptions } from '../../import-export/from-store/move.ts';
 
 /** The flags, as commander passes them. */
@@ -35,9 +33,6 @@ export interface StoreImportFlags extends ServerFlags {
 }
 
 const RETRY_MILLIS = 1000;
-const PLAIN_COPY =
-  'trying a plain copy, as releases before 0.5.0 made it; only a move keeps all revisions and the checkpoints ' +
-  'that applications have saved, and has --follow and --take-over';
 
 /** Imports the store with the connection string `from`. */
 export async function runStoreImport(
@@ -90,13 +85,7 @@ export async function runStoreImport(
   try {
     await source.checkAdministrator();
     if (follow) calls.outlastOutages();
-    const result = await withClient(flags, terminal, (client) =>
-      outlastTarget(source, client, options).catch((error: unknown) => {
-        if (!(error instanceof CannotMove) || follow || takeOver) throw error;
-        for (const line of [`cannot make a move: ${printable(error.message)}`, PLAIN_COPY]) warningsTo(terminal)(line);
-        return plainCopy(source, client, options);
-      }),
-    );
+    const result = await withClient(flags, terminal, (client) => outlastTarget(source, client, options));
     options.onStatus('');
     return { ...result, seconds: progress.seconds };
   } catch (error) {

@@ -2,17 +2,18 @@
  * Checks that the two stores belong together, before an import writes. The target must be new, or
  * hold an earlier run with the same source and flags. Each check rejects with the reason.
  */
-import { InvalidArgumentError, PermissionDeniedError, WrongExpectedVersionError } from '../../client/index.ts';
+import { PermissionDeniedError } from '../../client/index.ts';
 import type { GraveyarClient } from '../../client/index.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isTakenOver } from '../../domain/move/record.ts';
 import { isSystemStream, metadataStreamOf, subjectOf, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
+import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { isAfter } from '../source/source-store.ts';
 import type { SourceEvent, SourceStore } from '../source/source-store.ts';
 import { readEdge } from '../read-streams.ts';
 import { fitName, looksFitted, placeOf, substituteId } from './fit-event.ts';
-import { NEW_STORE_ADVICE, CannotMove } from './move.ts';
+import { NEW_STORE_ADVICE } from './move.ts';
 import type { MoveContext } from './move.ts';
 import { EMPTY_CHECKPOINT } from './move-checkpoint.ts';
 import type { Anchor, MoveCheckpoint } from './move-checkpoint.ts';
@@ -23,7 +24,6 @@ export async function checkTarget(move: MoveContext): Promise<MoveCheckpoint> {
   const saved = record.checkpoint;
   if (saved === null) {
     await checkIsNew(client);
-    await checkServer(client);
     return firstCheckpoint(move);
   }
   if (saved.originalTimes !== originalTimes) {
@@ -58,20 +58,18 @@ async function checkIsNew(client: GraveyarClient): Promise<void> {
   for await (const { streamId } of client.readAll({ includeSystem: true })) {
     const stream = subjectOf(streamId) ?? streamId;
     if (isSystemStream(stream)) continue;
-    throw new CannotMove(`this store is not new: it has the stream "${stream}"; for a move, ${NEW_STORE_ADVICE}`);
+    const merge = 'to add the events to this store, export that new store, and import the file here';
+    throw new CommandFailure(`this store is not new: it has the stream "${stream}"; ${NEW_STORE_ADVICE}; ${merge}`);
   }
 }
 
-/** An append that expects an impossible version stores nothing, so a dry run can ask too. */
-async function checkServer(client: GraveyarClient): Promise<void> {
-  const part = { streamId: 'probe', events: [{ type: 'probe' }], firstRevision: 0 };
-  try {
-    await client.transaction([{ ...part, expectedVersion: Number.MAX_SAFE_INTEGER }], { sequence: true });
-  } catch (error) {
-    if (error instanceof WrongExpectedVersionError || error instanceof PermissionDeniedError) return;
-    if (!(error instanceof InvalidArgumentError)) throw error;
-    throw new CannotMove('the server is too old to keep the positions of the source: upgrade it to 0.5.0');
-  }
+/** Throws the error of reading the record of a move, and says which users may read it. */
+export function explainDenial(cause: unknown): never {
+  if (!(cause instanceof PermissionDeniedError)) throw cause;
+  const others = 'another user needs the actions read and append on *, and can continue only a move that they began';
+  throw new CommandFailure(`this user may not move a store here; import as an administrator; ${others}`, EXIT.denied, {
+    cause,
+  });
 }
 
 /** Returns the newest event of an application. It has a `sourcePosition` if it was imported. */

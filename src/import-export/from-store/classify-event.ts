@@ -13,7 +13,7 @@ import type { ViewLink } from './move-record.ts';
 export type EventClassification = 'copy' | 'ignore' | { readonly list: LedgerList; readonly stream: string } | ViewLink;
 
 /** A tombstone has the largest revision of 64 bits, or of 32 bits in old stores. */
-export const TOMBSTONE_REVISION = 2 ** 31 - 1;
+const TOMBSTONE_REVISION = 2 ** 31 - 1;
 const FOR_TAKE_OVER = /^\$(?:user-|projections-|\$\$(?:all$|ce-|et-)|settings$|persistentSubscriptionConfig$)/u;
 /** KurrentDB's other streams, whose loss needs no mention. */
 const HOUSEKEEPING = /^\$(?:\$\$|stats-|scavenge|users|persistentsubscription-|category-|et$|epoch-information$)/u;

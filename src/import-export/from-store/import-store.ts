@@ -9,7 +9,7 @@ import { CommandFailure } from '../../exit/failure.ts';
 import type { SourceEvent, SourceStore } from '../source/source-store.ts';
 import { delay } from '../../lib/clock.ts';
 import type { ImportResult } from '../import-events.ts';
-import { checkTarget, checkUnsaved, firstCheckpoint, newestEvent } from './check-stores.ts';
+import { checkTarget, checkUnsaved, explainDenial, firstCheckpoint, newestEvent } from './check-stores.ts';
 import { DryCopy } from './dry-copy.ts';
 import { EventCopy } from './event-copy.ts';
 import type { EventSink } from './event-copy.ts';
@@ -19,17 +19,12 @@ import type { LastStep } from './last-step.ts';
 import { Ledger } from './ledger.ts';
 import type { Finding } from './findings.ts';
 import { MoveRecord } from './move-record.ts';
-import { asCannotMove } from './move.ts';
 import type { MoveContext, StoreImportOptions } from './move.ts';
 import { SourceFollower } from './source-follower.ts';
 
 export interface StoreImportResult extends Omit<ImportResult, 'notes'>, Omit<LastStep, 'findings'> {
   /** Whether the target is open to its users. */
   readonly isComplete: boolean;
-  /** Set if the target could not take a move. */
-  readonly isPlainCopy?: true;
-  /** The number of links that may lead to another event than in the source. A move has none. */
-  readonly doubtfulLinks: number;
   /** Streams that were not copied, because their names begin with `$`. */
   readonly leftOut: readonly string[];
   /** The position after the last imported event. */
@@ -60,7 +55,7 @@ export async function importStore(
   options: StoreImportOptions,
 ): Promise<StoreImportResult> {
   using ledger = new Ledger();
-  const record = await MoveRecord.open(client).catch(asCannotMove);
+  const record = await MoveRecord.open(client).catch(explainDenial);
   const move: MoveContext = { ...options, source, client, record, ledger };
   const saved = await checkTarget(move);
   const newest = await newestEvent(client);
@@ -85,7 +80,6 @@ export async function importStore(
     ...times,
     ...step,
     isComplete: record.state === 'complete',
-    doubtfulLinks: 0,
     leftOut: [...ledger.entries('left-out'), ...(move.takeOver ? [] : ledger.entries('system', '$settings'))],
     findings: findings.listed,
     unlistedFindings: findings.unlisted,

@@ -1,9 +1,7 @@
 /**
  * What the steps of an import from another store share: the options and both stores.
  */
-import { GraveyarError } from '../../client/index.ts';
 import type { GraveyarClient } from '../../client/index.ts';
-import { CommandFailure, describeFailure } from '../../exit/failure.ts';
 import type { SourceStore } from '../source/source-store.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Ledger } from './ledger.ts';
@@ -44,12 +42,3 @@ export interface MoveContext extends StoreImportOptions {
 /** The advice for a target that cannot be used. */
 export const NEW_STORE_ADVICE =
   'import into a new store, started with --await-import if it has authentication or an archive';
-
-/** The target cannot take a move, but perhaps a plain copy. Nothing was written. */
-export class CannotMove extends CommandFailure {}
-
-/** Throws the error again, as {@link CannotMove} if the target refuses the record of a move. */
-export function asCannotMove(error: unknown): never {
-  const isRefusal = error instanceof GraveyarError && ['MEMBER_OUTDATED', 'PERMISSION_DENIED'].includes(error.code);
-  throw isRefusal ? new CannotMove(error.message, describeFailure(error).exitCode) : error;
-}

@@ -20,7 +20,7 @@ import { classifyEvent } from './classify-event.ts';
 import type { EventSink } from './event-copy.ts';
 import { fitEvent, placeOf } from './fit-event.ts';
 import type { ViewLink } from './move-record.ts';
-import { NEW_STORE_ADVICE, asCannotMove } from './move.ts';
+import { NEW_STORE_ADVICE } from './move.ts';
 import type { MoveContext } from './move.ts';
 import type { Anchor, MoveCheckpoint } from './move-checkpoint.ts';
 import { OutputTags } from './take-over/output-tags.ts';
@@ -131,8 +131,7 @@ export class SourceFollower {
   /** The first checkpoint comes before the first event, because it records the flags. */
   async #begin(): Promise<void> {
     if (this.#hasBegun || !this.mayWrite) return;
-    const { record } = this.#move;
-    await (record.state === 'none' ? record.begin().catch(asCannotMove) : record.begin());
+    await this.#move.record.begin();
     this.#hasBegun = true;
     await this.#store([], []);
   }

@@ -2,10 +2,13 @@
 import { ServerCredentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { MoveRecord } from '../../../src/import-export/from-store/move-record.ts';
+import { importInto } from '../../support/client/import-into.ts';
 import { eventId } from '../../support/events.ts';
+import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { moving } from '../../support/kurrent/moving.ts';
 import { DELETION, SourceServer } from '../../support/kurrent/source-server.ts';
 import { startCluster } from '../../support/processes/cluster-processes.ts';
+import { runInProcess } from '../../support/processes/in-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { testTls } from '../../support/test-certificate.ts';
 
@@ -177,6 +180,23 @@ it('refuses a target that is not new, even if its events are deleted', async () 
   const { code, stderr } = await run();
   expect([code, stderr]).toEqual([1, expect.stringContaining('not new: it has the stream "trial"')]);
   expect(await client.readAll().toArray()).toEqual([]);
+});
+
+it('adds the events to a store in use by way of a new store, as its refusal advises', async () => {
+  const { source, member, target, move } = await moving();
+  const used = await serviceOfTest();
+  await used.client().append('own', [{ type: 't' }]);
+  source.fill('s', 4);
+  source.setMetadata('s', '{"$tb":2}', 2);
+  for (const flags of [['--dry-run'], ['--follow'], ['--take-over'], []]) {
+    const { code, stderr } = await runInProcess(['import', '--from', member.url, '--address', used.address, ...flags]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/not new.*export that new store, and import the file/)]);
+  }
+  expect(await used.client().readAll({ includeSystem: true }).toArray()).toHaveLength(1);
+  await move();
+  const { stdout } = await runInProcess(['export', '-', '--keep-revisions', '--address', target.address]);
+  expect(await importInto(used, stdout, '--keep-revisions')).toMatchObject({ code: 0 });
+  expect(await used.client().readStream('s').toArray()).toMatchObject([{ revision: 2 }, { revision: 3 }]);
 });
 
 it('refuses a source that stops before its end', async () => {

@@ -1,5 +1,6 @@
 // `graveyar import --from` into a store with authentication, and what a repeat leaves alone.
 import { expect, it } from 'vitest';
+import { EXIT } from '../../../src/exit/exit-code.ts';
 import { SourceServer } from '../../support/kurrent/source-server.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { kurrentPassword } from '../../support/security/kurrent-password.ts';
@@ -9,15 +10,35 @@ import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 async function begin() {
   const source = new SourceServer();
   const [{ url }, { address, as }] = [await source.listen(), await startSecured({}, {}, { awaitsImport: true })];
-  const move = async (user: string, ...flags: string[]): Promise<string> => {
+  const run = (user: string, ...flags: string[]) => {
     const login = { GRAVEYAR_USERNAME: user, GRAVEYAR_PASSWORD: ADMIN.password };
-    const args = ['import', '--from', url, '--address', address, ...flags];
-    const { code, stdout, stderr } = await runInProcess(args, [], login);
+    return runInProcess(['import', '--from', url, '--address', address, ...flags], [], login);
+  };
+  const move = async (user: string, ...flags: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await run(user, ...flags);
     expect(code, stderr).toBe(0);
     return stdout + stderr;
   };
-  return { source, move, client: as() };
+  return { source, run, move, client: as() };
 }
+
+it.each([
+  ['may append only to some streams', ['append'], 's', false],
+  ['may not read', ['append'], '*', false],
+  ['has not begun the move', ['read', 'append'], '*', true],
+] as const)('refuses a user who %s, and writes nothing', async (_, actions, streams, isBegun) => {
+  const { source, run, move, client } = await begin();
+  await client.access.setRole('some', [{ actions, streams }]);
+  await client.access.setUser('ann', { roles: ['some'], password: ADMIN.password });
+  source.append('s');
+  if (isBegun) await move('admin', '--events-only');
+  source.append('s');
+  for (const flags of [['--dry-run'], ['--follow'], []]) {
+    const { code, stderr } = await run('ann', ...flags);
+    expect([code, stderr]).toEqual([EXIT.denied, expect.stringContaining('import as an administrator')]);
+  }
+  expect(await client.readAll().toArray()).toHaveLength(isBegun ? 1 : 0);
+});
 
 it.each(['$r', '$mr'])('completes although the list %s of an ACL leaves out the importing user', async (list) => {
   const { source, move, client } = await begin();

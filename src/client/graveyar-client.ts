@@ -343,8 +343,8 @@ export class GraveyarClient {
   }
 
   /** Whether metadata with `backdated` leaves room for older events. It needs release 0.7.0. */
-  async [BACKDATES](): Promise<boolean> {
-    return (await this.#caller.call(EventStoreService.findForgetting, { streamIds: [] }, {})).backdates === true;
+  async [BACKDATES](): Promise<boolean | undefined> {
+    return (await this.#caller.call(EventStoreService.findForgetting, { streamIds: [] }, {})).backdates;
   }
 
   /** Returns those of up to 1,000 streams that have `forgetRemovedIds`. It needs release 0.7.0. */

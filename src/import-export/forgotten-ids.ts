@@ -12,7 +12,7 @@ import { readEdge, readNewest } from './read-streams.ts';
  * The check ignores errors with these codes. The append reports them itself, or succeeds despite
  * them.
  */
-const LEFT_TO_APPEND = new Set(['STREAM_TOMBSTONED', 'PERMISSION_DENIED', 'INVALID_ARGUMENT', 'UNIMPLEMENTED']);
+const LEFT_TO_APPEND = new Set(['STREAM_TOMBSTONED', 'PERMISSION_DENIED', 'INVALID_ARGUMENT']);
 /**
  * At most this many checked streams are remembered. Further streams are checked again for each
  * batch.
@@ -37,7 +37,7 @@ export class ForgottenIds {
     const unchecked = [...new Set(streams.filter((stream) => !this.#checked.has(stream)))];
     if (unchecked.length === 0) return found;
     for (const stream of unchecked) if (this.#checked.size < CHECKED_MAX) this.#checked.add(stream);
-    // An older server must be asked for each stream.
+    // One invalid name fails the whole call, so each stream is then checked alone.
     const suspects = (await this.#client[FIND_FORGETTING](unchecked).catch(unlessLeftToAppend)) || unchecked;
     await forEachConcurrently(suspects, async (stream) => {
       if (await this.#hasForgotten(stream).catch(unlessLeftToAppend)) found.add(stream);

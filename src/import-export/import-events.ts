@@ -36,7 +36,7 @@ import { FileLinks } from './links/file-links.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import { isTemporary, OrderedWriter, StoreReplaced } from './ordered-writer.ts';
 import type { ImportedEvent } from './ordered-writer.ts';
-import { newestTime, probe, probeEach } from './probes.ts';
+import { checkRelease, newestTime, probe, probeEach } from './probes.ts';
 import type { ProbeResult } from './probes.ts';
 import { failureAt, Refusals } from './refusals.ts';
 import { OrderError, RepeatError, StreamOrder } from './stream-order.ts';
@@ -163,7 +163,7 @@ class Import {
   async run(source: AsyncIterable<LineBatch>): Promise<ImportResult> {
     const { keepTimes, dryRun, parser, reread, interrupted } = this.#options;
     try {
-      await this.#revisions?.checkServer();
+      await checkRelease(this.#client);
       if (keepTimes) this.#newest = await newestTime(this.#client);
       if (reread !== null) await this.#acls.scan(reread);
       await this.#read(source).catch((error: unknown) => this.#stopAt(error));

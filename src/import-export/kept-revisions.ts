@@ -4,11 +4,9 @@
  * Invariant: no import destroys. A stream that skips revisions loses its earlier events, so it may
  * skip only if it has none, or if the exported store has removed them too.
  */
-import { InvalidArgumentError, WrongExpectedVersionError } from '../client/index.ts';
+import { WrongExpectedVersionError } from '../client/index.ts';
 import type { GraveyarClient } from '../client/index.ts';
 import { placeholderAt } from '../domain/removal/decide-jump.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure } from '../exit/failure.ts';
 import { EventLineError } from './event-line.ts';
 import type { EventLine } from './event-line.ts';
 import { checkRevision } from './empty-streams.ts';
@@ -27,20 +25,6 @@ export class KeptRevisions {
   constructor(client: GraveyarClient, isDryRun: boolean) {
     this.#client = client;
     this.#isDryRun = isDryRun;
-  }
-
-  /**
-   * Rejects if the server is too old to keep revisions. The check sends an invalid append, so it
-   * stores nothing. The SDK puts an append with `firstRevision` into the field `imports`. An old
-   * server does not know that field, and so complains that `appends` is empty.
-   */
-  async checkServer(): Promise<void> {
-    const part = { streamId: '', events: [], firstRevision: 0 };
-    await this.#client.transaction([part], { sequence: true }).catch((error: unknown) => {
-      if (!(error instanceof InvalidArgumentError)) throw error;
-      if (error.field === 'appends')
-        throw new CommandFailure('--keep-revisions needs a server of 0.5.0 or later', EXIT.conflict);
-    });
   }
 
   /** Takes the file's next line of metadata or event. Rejects with EventLineError. */

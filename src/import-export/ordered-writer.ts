@@ -5,8 +5,8 @@
  * Invariant: one call is in flight, and the server ends it at the first refused event. So after any
  * failure, the store has all events up to some point, and no later one.
  */
-import { InvalidArgumentError, PermissionDeniedError, StreamNotFoundError } from '../client/index.ts';
-import type { AppendResult, AppendSession, GraveyarClient } from '../client/index.ts';
+import { InvalidArgumentError } from '../client/index.ts';
+import type { AppendResult, GraveyarClient } from '../client/index.ts';
 import { hasContent } from '../domain/event.ts';
 import type { ProposedEvent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
@@ -85,11 +85,6 @@ export class OrderedWriter<T extends ImportedEvent> {
   #batch: T[] = [];
   #bytes = 0;
   #sending: Promise<void> = Promise.resolve();
-  /**
-   * This session is only for servers before 0.3.0, which accept no event times in a transaction.
-   */
-  #session: AppendSession | null = null;
-  #nextPosition: number | null = null;
   #highestPosition = -1;
 
   constructor(client: GraveyarClient, hooks: WriterHooks<T>) {
@@ -119,10 +114,7 @@ export class OrderedWriter<T extends ImportedEvent> {
 
   async #flush(): Promise<void> {
     await this.#sending;
-    this.#sending = this.#send(this.#batch).finally(async () => {
-      await this.#session?.close();
-      this.#session = null;
-    });
+    this.#sending = this.#send(this.#batch);
     // The next flush reports the failure.
     this.#sending.catch(() => undefined);
     this.discard();
@@ -135,8 +127,7 @@ export class OrderedWriter<T extends ImportedEvent> {
 
   /**
    * Stores a batch. After a refusal, it tries half as many events. Halving finds the refused event,
-   * separates existing events from new ones, and reaches the smaller transaction limit of servers
-   * before 0.3.0.
+   * and separates existing events from new ones.
    */
   async #store(given: readonly T[]): Promise<void> {
     const items = [...given];
@@ -174,44 +165,14 @@ export class OrderedWriter<T extends ImportedEvent> {
 
   /** Appends some of the first parts, and resolves with their results. */
   async #append(parts: readonly Part[]): Promise<readonly AppendResult[]> {
-    const first = defined(parts[0], 'a part');
-    const results = await this.#call(first, parts);
-    const { duplicate, firstPosition, firstRevision } = defined(results[0], 'a result');
-    if (!duplicate && firstPosition !== this.#nextPosition) await this.#assertTimeKept(first, firstRevision);
-    this.#nextPosition = (results.at(-1)?.lastPosition ?? 0) + 1;
-    return results;
-  }
-
-  async #call({ streamId, events, createdAt = 0 }: Part, parts: readonly Part[]): Promise<readonly AppendResult[]> {
     try {
-      if (this.#session === null) return await this.#client.transaction(parts, { sequence: true });
+      return await this.#client.transaction(parts, { sequence: true });
     } catch (error) {
-      if (!(error instanceof InvalidArgumentError)) throw error;
-      if (error.field === 'created_at') {
-        throw hasSubcode(error, 'TIME_BEFORE_NEWEST')
-          ? new NeedsNewStore(error.message)
-          : new CommandFailure(error.message);
-      }
-      if (error.field !== 'appends[0].created_at') throw error;
+      if (!(error instanceof InvalidArgumentError) || error.field !== 'created_at') throw error;
+      throw hasSubcode(error, 'TIME_BEFORE_NEWEST')
+        ? new NeedsNewStore(error.message)
+        : new CommandFailure(error.message);
     }
-    this.#session ??= this.#client.session();
-    return [await this.#session.append(streamId, events, { createdAt })];
-  }
-
-  /**
-   * Checks that an event has kept its time. Servers before 0.3.0 silently change a time that is
-   * older than their newest event, and 0.1.0 ignores all times.
-   */
-  async #assertTimeKept({ streamId, createdAt }: Part, from: number): Promise<void> {
-    if (createdAt === undefined) return;
-    try {
-      const [event] = await this.#client.readStream(streamId, { from, limit: 1 }).toArray();
-      if (event?.revision !== from || event.createdAt <= createdAt) return;
-    } catch (error) {
-      if (error instanceof PermissionDeniedError || error instanceof StreamNotFoundError) return;
-      throw error;
-    }
-    throw new NeedsNewStore('the server did not keep the time; update the server');
   }
 }
 

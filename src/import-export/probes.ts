@@ -1,13 +1,16 @@
 /**
  * Asks the store what an import would meet there, without writing.
  *
- * A search by id needs the right to read, and older servers have none. But every server checks
- * rights and tombstones, and recognises a repeated append, before it checks the expected version.
- * So an append that expects an impossible version finds all this, and never stores anything.
+ * A search by id needs the right to read. But the server checks rights and tombstones, and
+ * recognises a repeated append, before it checks the expected version. So an append that expects an
+ * impossible version finds all this, and never stores anything.
  */
-import { PermissionDeniedError, WrongExpectedVersionError } from '../client/index.ts';
+import { BACKDATES } from '../client/graveyar-client.ts';
+import { GraveyarError, PermissionDeniedError, WrongExpectedVersionError } from '../client/index.ts';
 import type { GraveyarClient } from '../client/index.ts';
 import { limits } from '../domain/limits.ts';
+import { EXIT } from '../exit/exit-code.ts';
+import { CommandFailure } from '../exit/failure.ts';
 import { forEachConcurrently, mapConcurrently } from '../lib/flow/for-each-concurrently.ts';
 import { isTemporary } from './ordered-writer.ts';
 import { readNewest } from './read-streams.ts';
@@ -30,6 +33,18 @@ export interface ProbeResult {
   readonly refusal?: unknown;
   /** The last revision of the stream, if it has events, but none of the ids. */
   readonly lastRevision?: number | null;
+}
+
+/** Rejects if the server is older than 0.8.0, because it would silently drop the flag `erased`. */
+export async function checkRelease(client: GraveyarClient): Promise<void> {
+  try {
+    if ((await client[BACKDATES]()) !== undefined) return;
+  } catch (error) {
+    // The import itself says which right is missing.
+    if (error instanceof PermissionDeniedError) return;
+    if (!(error instanceof GraveyarError) || error.code !== 'UNIMPLEMENTED') throw error;
+  }
+  throw new CommandFailure('an import needs a server of 0.8.0 or later; upgrade all members first', EXIT.conflict);
 }
 
 /** Rejects only if the server gives no answer about the stream. */

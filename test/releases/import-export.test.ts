@@ -1,19 +1,26 @@
-// Imports and exports between this release and 0.7.0.
+// This release continues the imports and exports of earlier ones, and serves the command of 0.8.0.
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { importInto } from '../support/client/import-into.ts';
-import { eventually } from '../support/eventually.ts';
-import { nth } from '../support/nth.ts';
-import { startCluster } from '../support/processes/cluster-processes.ts';
+import { serviceOfTest } from '../support/grpc/service-of-test.ts';
+import { moving } from '../support/kurrent/moving.ts';
 import { MAIN, runGraveyar } from '../support/processes/server-process.ts';
-import { checkOutRelease } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
 import { whileServing } from '../support/releases/run-release.ts';
 import { forkedService } from '../support/store/forked-service.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
-const RELEASE = 'f37e2640';
-const ERASED = '{"stream":"s","type":"t","data":1}\n{"stream":"s","type":"t","erased":true}\n';
+/** Has an ACL, a time, a skipped revision and an erased event, which old servers did not keep. */
+const FILE = [
+  { streamMetadata: { acl: { read: [] } } },
+  { type: 't', revision: 5, createdAt: '2020-01-01T00:00:00Z', data: 1 },
+  { type: 't', revision: 6, createdAt: '2020-01-01T00:00:00Z', erased: true },
+]
+  .map((line) => `${JSON.stringify({ stream: 's', ...line })}\n`)
+  .join('');
+const FLAGS = ['--keep-times', '--keep-revisions'];
+const STORED = [5, 6].map((revision) => ({ revision, createdAt: Date.UTC(2020, 0) * 1000, erased: revision === 6 }));
 
 async function newDirectory(): Promise<string> {
   const { path, remove } = await temporaryDirectory();
@@ -27,68 +34,43 @@ function clientOf({ address }: { readonly address: string }): GraveyarClient {
   return client;
 }
 
-it('erases imported events afterwards on a server of 0.7.0, and names their stream', async () => {
-  await whileServing(RELEASE, { dataDirectory: await newDirectory() }, async (server) => {
-    const { code, stderr } = await importInto(server, ERASED);
-    expect([code, stderr]).toEqual([0, expect.stringMatching(/erased events as ordinary ones.*"s"/)]);
-    expect(await clientOf(server).readStream('s').toArray()).toMatchObject([{ erased: false }, { erased: true }]);
+it('stores the import of the command of 0.8.0', async () => {
+  const target = await serviceOfTest();
+  const { main } = checkOutRelease(LAST_RELEASE);
+  const imported = await runGraveyar(['import', '-', '--address', target.address, ...FLAGS], { main, input: FILE });
+  expect(imported).toMatchObject({ code: 0, stderr: '' });
+  expect(await target.client().readStream('s').toArray()).toMatchObject(STORED);
+});
+
+it('imports into a server of 0.8.0', async () => {
+  await whileServing(LAST_RELEASE, { dataDirectory: await newDirectory() }, async (server) => {
+    expect(await importInto(server, FILE, ...FLAGS)).toMatchObject({ code: 0, stderr: '' });
+    expect(await clientOf(server).readStream('s').toArray()).toMatchObject(STORED);
   });
 });
 
-it('replicates an event that arrives erased to members of 0.7.0', async () => {
-  const directory = await temporaryDirectory();
-  // Only the test may change the leader, also on a busy machine.
-  const environment = { GRAVEYAR_ELECTION_TIMEOUT: '3s' };
-  const cluster = await startCluster(directory.path, 3, { main: checkOutRelease(RELEASE).main, environment });
-  onTestFinished(() => cluster.stop().then(directory.remove));
-  const old = await cluster.leader();
-  const upgraded = nth(
-    cluster.nodes.filter((node) => node !== old),
-    0,
-  );
-  await upgraded.stop();
-  upgraded.main = MAIN;
-  await upgraded.start();
-  await clientOf(upgraded).append('other', [{ type: 't' }]);
-  await clientOf(old).cluster.transferLeadership((await clientOf(upgraded).cluster.status()).memberId);
-  await eventually('the new leader', async () => (await cluster.leader()) === upgraded);
-  expect(await importInto(upgraded, ERASED)).toMatchObject({ code: 0, stderr: '' });
-  expect(await clientOf(old).readStream('s').toArray()).toMatchObject([{ erased: false }, { erased: true }]);
-  await old.stop();
-  const checked = await runGraveyar(['check', old.dataDirectory], { main: old.main });
-  expect(checked).toMatchObject({ code: 0 });
-});
-
-it('sets an ACL first on a server of 0.7.0, or names its stream if the times are kept', async () => {
-  const linesOf = (stream: string): string =>
-    [{ streamMetadata: { acl: { read: [] } } }, { type: 't', createdAt: '2020-01-01T00:00:00Z' }]
-      .map((line) => JSON.stringify({ stream, ...line }))
-      .join('\n');
-  await whileServing(RELEASE, { dataDirectory: await newDirectory() }, async (server) => {
-    for (const flags of [['--dry-run'], []]) {
-      const { code, stderr } = await importInto(server, linesOf('old'), '--keep-times', ...flags);
-      expect([code, stderr]).toEqual([0, expect.stringMatching(/before .* ACL.*"old"/)]);
-    }
-    expect((await importInto(server, linesOf('new'))).stderr).not.toContain('ACL');
-    expect(await clientOf(server).streamMetadata('new')).toMatchObject({
-      revision: 1,
-      metadata: { acl: { read: [] } },
-    });
+it.each(['24eac4b2', 'f37e2640'] as const)('refuses to import into a server of %s', async (release) => {
+  await whileServing(release, { dataDirectory: await newDirectory() }, async (server) => {
+    const { client, run } = await moving({ address: server.address, client: () => clientOf(server) });
+    const results = [await importInto(server, FILE), await importInto(server, FILE, '--rebuild'), await run()];
+    for (const { code, stderr } of results)
+      expect([code, stderr]).toEqual([9, expect.stringContaining('needs a server of 0.8.0')]);
+    expect(await client.readAll({ includeSystem: true }).toArray()).toEqual([]);
   });
 });
 
-it('resumes an export of 0.7.0, which can resume it again, unless a restore has lost its events', async () => {
-  const [source, file] = [await forkedService(), `${await newDirectory()}/events`];
-  const resume = async (main: string, { address }: { readonly address: string } = source): Promise<number | null> =>
-    (await runGraveyar(['export', file, '--resume', '--address', address], { main })).code;
-  const old = checkOutRelease(RELEASE).main;
-  const append = () => source.client().append('s', [{ type: 't' }]);
-  for (let i = 0; i < 3; i++) await append();
-  expect(await resume(old)).toBe(0);
-  expect(await resume(MAIN, await forkedService(source, 1))).toBe(9);
-  for (const main of [MAIN, old]) {
+it.each(['f37e2640', LAST_RELEASE] as const)(
+  'resumes an export of %s, unless a restore has lost its events',
+  async (release) => {
+    const [source, file] = [await forkedService(), `${await newDirectory()}/events`];
+    const resume = async (main: string, { address }: { readonly address: string } = source): Promise<number | null> =>
+      (await runGraveyar(['export', file, '--resume', '--address', address], { main })).code;
+    const append = () => source.client().append('s', [{ type: 't' }]);
+    for (let i = 0; i < 3; i++) await append();
+    expect(await resume(checkOutRelease(release).main)).toBe(0);
+    expect(await resume(MAIN, await forkedService(source, 1))).toBe(9);
     await append();
-    expect(await resume(main)).toBe(0);
-  }
-  expect(readFileSync(file, 'utf8')).toBe((await runGraveyar(['export', '-', '--address', source.address])).stdout);
-});
+    expect(await resume(MAIN)).toBe(0);
+    expect(readFileSync(file, 'utf8')).toBe((await runGraveyar(['export', '-', '--address', source.address])).stdout);
+  },
+);

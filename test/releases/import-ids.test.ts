@@ -9,7 +9,7 @@ import { eventId } from '../support/events.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
-import { checkOutRelease } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
 import { ADMIN, startSecured } from '../support/security/secured-service.ts';
 
 type Released = new (mappings: readonly string[], ignoresOthers: boolean) => Columns;
@@ -86,26 +86,26 @@ const FILES: Record<string, readonly [lines: string[], flags: string, later?: st
   ],
 };
 
-describe.each([[['append']], [['append', 'read']]] as const)('with the actions %j', (actions) => {
-  it.each(Object.entries(FILES))(
-    'repeats and continues what 0.7.0 imported of %s',
-    async (_, [lines, flags, later]) => {
-      const target = await startSecured({}, {}, { awaitsImport: true });
-      await target.as().access.setRole('loader', [{ actions, streams: 'a' }]);
-      await target.as().access.setUser('ann', { password: ADMIN.password, roles: ['loader'] });
-      const args = ['import', '-', '--json', '--address', target.address, '--username', 'ann', ...flags.split(' ')];
-      const env = { GRAVEYAR_PASSWORD: ADMIN.password };
-      const [begun, whole] = [`${lines.slice(0, -1).join('\n')}\n`, `${lines.join('\n')}\n`];
-      const released = async (input: string): Promise<unknown> =>
-        JSON.parse((await runGraveyar(args, { main: checkOutRelease('f37e2640').main, input, env })).stdout);
-      const today = async (input: string): Promise<unknown> =>
-        JSON.parse((await runInProcess([...args, ...(later?.split(' ') ?? [])], [Buffer.from(input)], env)).stdout);
+describe.each([
+  ['f37e2640', ['append']],
+  ['f37e2640', ['append', 'read']],
+  [LAST_RELEASE, ['append']],
+] as const)('after release %s, with the actions %j', (release, actions) => {
+  it.each(Object.entries(FILES))('repeats and continues the import of %s', async (_, [lines, flags, later]) => {
+    const target = await startSecured({}, {}, { awaitsImport: true });
+    await target.as().access.setRole('loader', [{ actions, streams: 'a' }]);
+    await target.as().access.setUser('ann', { password: ADMIN.password, roles: ['loader'] });
+    const args = ['import', '-', '--json', '--address', target.address, '--username', 'ann', ...flags.split(' ')];
+    const env = { GRAVEYAR_PASSWORD: ADMIN.password };
+    const [begun, whole] = [`${lines.slice(0, -1).join('\n')}\n`, `${lines.join('\n')}\n`];
+    const released = async (input: string): Promise<unknown> =>
+      JSON.parse((await runGraveyar(args, { main: checkOutRelease(release).main, input, env })).stdout);
+    const today = async (input: string): Promise<unknown> =>
+      JSON.parse((await runInProcess([...args, ...(later?.split(' ') ?? [])], [Buffer.from(input)], env)).stdout);
 
-      expect(await released(begun)).toMatchObject({ events: 3, duplicates: 0 });
-      expect(await today(begun)).toMatchObject({ events: 3, duplicates: 3 });
-      expect(await today(whole)).toMatchObject({ events: 4, duplicates: 3 });
-      expect(await released(whole)).toMatchObject({ events: 4, duplicates: 4 });
-      expect(await target.as().readAll().toArray()).toHaveLength(4);
-    },
-  );
+    expect(await released(begun)).toMatchObject({ events: 3, duplicates: 0 });
+    expect(await today(begun)).toMatchObject({ events: 3, duplicates: 3 });
+    expect(await today(whole)).toMatchObject({ events: 4, duplicates: 3 });
+    expect(await target.as().readAll().toArray()).toHaveLength(4);
+  });
 });

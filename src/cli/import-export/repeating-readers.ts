@@ -170,7 +170,7 @@ function harmTo(definition: ScriptDefinition, stream: FileStream): string | null
 }
 
 function unlessHidden(error: unknown): null {
-  const codes = ['PERMISSION_DENIED', 'UNIMPLEMENTED', 'PROJECTION_NOT_FOUND', 'GROUP_NOT_FOUND'];
+  const codes = ['PERMISSION_DENIED', 'PROJECTION_NOT_FOUND', 'GROUP_NOT_FOUND'];
   if (error instanceof GraveyarError && codes.includes(error.code)) return null;
   throw error;
 }

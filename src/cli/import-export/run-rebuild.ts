@@ -6,7 +6,7 @@ import type { GraveyarClient, RecordedEvent } from '../../client/index.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure, describeFailure } from '../../exit/failure.ts';
-import { newestTime } from '../../import-export/probes.ts';
+import { checkRelease, newestTime } from '../../import-export/probes.ts';
 import { blankWarning, Warnings, warnOfOrder, warnOfPlans } from '../../import-export/rebuild/consequences.ts';
 import type { Warning } from '../../import-export/rebuild/consequences.ts';
 import { RebuildFile } from '../../import-export/rebuild/rebuild-file.ts';
@@ -34,6 +34,7 @@ export async function runRebuild(path: string, flags: Flags, terminal: Terminal)
   const file = new RebuildFile();
   try {
     const outcome = await withInput(path, flags, terminal, async ({ client, batches, parser, progress }) => {
+      await checkRelease(client);
       const origin = await file.load(batches, parser, await newestTime(client));
       const shared = await sharedHistory(client, origin);
       const rebuild = new Rebuild(client, file, shared, terminal.interrupted);

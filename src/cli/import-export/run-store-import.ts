@@ -17,7 +17,7 @@ import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { newestTime } from '../../import-export/probes.ts';
+import { checkRelease } from '../../import-export/probes.ts';
 import { importStore } from '../../import-export/from-store/import-store.ts';
 import type { StoreImportResult } from '../../import-export/from-store/import-store.ts';
 import type { StoreImportOptions } from '../../import-export/from-store/move.ts';
@@ -104,7 +104,7 @@ async function outlastTarget(
   options: StoreImportOptions,
 ): Promise<StoreImportResult> {
   // A wrong address fails here, before any waiting.
-  if (options.follow) await newestTime(client);
+  await checkRelease(client);
   for (;;) {
     try {
       return await importStore(source, client, options);

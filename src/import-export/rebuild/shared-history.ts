@@ -14,14 +14,10 @@ export interface SharedHistory {
   readonly end: number;
 }
 
-/**
- * Only filters on stream ids apply to notices, so this finds them by the index, and little else.
- * Without `reportPosition`, servers before 0.7.0 ignore the store and the consistency of the read.
- */
+/** Only filters on stream ids apply to notices, so the index finds them, and little else. */
 export const NOTICES = {
   filter: { kind: 'query', query: { items: [{ types: [NOTICE_TYPE], tags: [] }] } },
   includeRemovals: true,
-  reportPosition: true,
 } as const;
 
 /** Rejects with a StoreChangedError if the store does not descend from that of the extract. */

@@ -20,7 +20,7 @@ export interface ExportedLine {
 /** A line of metadata has its time in whole milliseconds. */
 const ROUNDING_MICROS = 999;
 
-/** Returns null if the user can read no event, or the server is older than 0.3.0. */
+/** Returns null if the user can read no event. */
 export async function currentStore(client: GraveyarClient, limits: ReadLimits): Promise<StoreIdentity | null> {
   const read = client.readAll({ ...limits, direction: 'backwards', limit: 1, includeSystem: true });
   await read.toArray();

@@ -102,7 +102,7 @@ describe('the order', () => {
     expect(await numbers(target.client())).toHaveLength(count);
   });
 
-  it('holds when a signal stops it within a batch, of which an older server takes one append at a time', async () => {
+  it('holds when a signal stops it within a batch, of which the server takes one append at a time', async () => {
     const stop = new AbortController();
     const target = await disturbed((append, run) =>
       run({ ...append, streams: append.streams.slice(0, 1) }).finally(() => stop.abort()),

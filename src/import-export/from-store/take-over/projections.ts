@@ -42,7 +42,7 @@ interface PendingProjection extends SourceProjection {
 }
 
 /** A projection that this store or this user cannot have must not fail the import of the events. */
-const REFUSALS: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PERMISSION_DENIED', 'UNIMPLEMENTED']);
+const REFUSALS: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PERMISSION_DENIED']);
 /**
  * The settings of KurrentDB's system projections that match this store's behaviour, without
  * whitespace.

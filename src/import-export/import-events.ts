@@ -20,7 +20,6 @@ import { EarlyAcls } from './early-acls.ts';
 import type { Reread } from './early-acls.ts';
 import { EventLineError } from './event-line.ts';
 import type { EmptyStream } from './empty-streams.ts';
-import { ErasedFlags } from './erased-flags.ts';
 import { describeChanges, EventTimes, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
 import type { TimeChanges } from './event-times.ts';
 import { StreamNotes } from './stream-notes.ts';
@@ -91,7 +90,7 @@ const TIMES_IGNORED =
 const EMPTY_IGNORED = 'the empty streams in the file are ignored; see --keep-revisions';
 const NOT_COMPARED =
   'not compared with the file, because of erasures, removals, a missing right to read, or another writer at the same time; --verify compares again';
-const NOT_ERASED = 'some events are erased in the file, but keep their content here until you erase them';
+const NOT_ERASED = 'some events are erased in the file, but not in this store, until you erase them here too';
 const OTHER_EVENT = 'give a new event its own id; for a corrected event, delete the line, or start with a new store';
 const FORGOTTEN =
   'its stream has forgotten the ids of removed events, so the import could repeat them; if the events are new, run `graveyar stream set --no-forget-removed-ids` on the stream first';
@@ -117,7 +116,6 @@ class Import {
   readonly #revisions: KeptRevisions | null;
   readonly #order: StreamOrder;
   readonly #empty: { readonly number: number; readonly line: EmptyStream }[] = [];
-  readonly #erased = new ErasedFlags();
   readonly #acls: EarlyAcls;
   readonly #forgotten: ForgottenIds;
   readonly #firstRelease: FirstReleaseIds;
@@ -161,14 +159,13 @@ class Import {
   }
 
   async run(source: AsyncIterable<LineBatch>): Promise<ImportResult> {
-    const { keepTimes, dryRun, parser, reread, interrupted } = this.#options;
+    const { keepTimes, dryRun, parser, reread } = this.#options;
     try {
       await checkRelease(this.#client);
       if (keepTimes) this.#newest = await newestTime(this.#client);
       if (reread !== null) await this.#acls.scan(reread);
       await this.#read(source).catch((error: unknown) => this.#stopAt(error));
       await this.#setMetadata();
-      await this.#erased.apply(this.#client, this.#notes, interrupted);
     } catch (error) {
       throw dryRun ? error : this.#explained(error);
     } finally {
@@ -335,7 +332,6 @@ class Import {
   }
 
   #stored(line: Line, revision: number, duplicate: boolean): void {
-    if ('erased' in line.event) this.#erased.note(line.stream, revision);
     this.#links.stored(line, revision);
     this.#count(duplicate, line);
   }

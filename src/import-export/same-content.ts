@@ -16,7 +16,7 @@ const ORIGINAL_TIME = /^(\s*\{)"originalCreatedAt":"[^"]*",?/;
 export function differenceOf(line: ProposedEvent, stored: RecordedEvent): string | null {
   if (stored.erased === true) return null;
   if (line.type !== stored.type) return 'type';
-  if ('erased' in line && line.erased === true && !hasContent(line)) return hasContent(stored) ? 'erased' : null;
+  if ('erased' in line && line.erased === true && !hasContent(line)) return 'erased';
   if (Buffer.compare(line.data, stored.data) !== 0 && !linkToOneStream(line, stored)) return 'data';
   if (line.contentType !== stored.contentType) return 'contentType';
   const [own, other] = [line.metadata, stored.metadata];

@@ -17,9 +17,6 @@ const NOTES = {
   hidden: 'the file misses the erasures and deletions of streams that this user may no longer read',
   reserved: 'streams of release 5c81a1b have names that are now reserved; rename them in the file before an import',
   open: 'other users can read imported events before their stream has its ACL, unless you stop their applications and webhooks',
-  erasedLate: 'a release before 0.8.0 has stored erased events as ordinary ones; rebuild what has read them',
-  unflagged:
-    'on a server before 0.8.0, erased events lack the flag "erased", because this user may not read or erase them',
 } as const;
 
 /** The notes of one export or import. */

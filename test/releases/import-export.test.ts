@@ -3,10 +3,12 @@ import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { importInto } from '../support/client/import-into.ts';
+import { eventId } from '../support/events.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { moving } from '../support/kurrent/moving.ts';
 import { MAIN, runGraveyar } from '../support/processes/server-process.ts';
 import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
+import type { ReleaseName } from '../support/releases/checkout.ts';
 import { whileServing } from '../support/releases/run-release.ts';
 import { forkedService } from '../support/store/forked-service.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -40,6 +42,21 @@ it('stores the import of the command of 0.8.0', async () => {
   const imported = await runGraveyar(['import', '-', '--address', target.address, ...FLAGS], { main, input: FILE });
   expect(imported).toMatchObject({ code: 0, stderr: '' });
   expect(await target.client().readStream('s').toArray()).toMatchObject(STORED);
+});
+
+it('reports an erased event that an old import has left unflagged, which 0.8.0 mends', async () => {
+  const target = await serviceOfTest();
+  const line = JSON.stringify({ stream: 's', type: 't', id: eventId(1), erased: true });
+  // Release 0.7.0 erases such events after its last line, which it does not reach here.
+  const run = (release: ReleaseName, input: string) =>
+    runGraveyar(['import', '-', '--address', target.address], { main: checkOutRelease(release).main, input });
+  const flags = () => Array.fromAsync(target.client().readStream('s'), ({ erased }) => erased);
+  expect(await run('f37e2640', `${line}\ninvalid\n`)).toMatchObject({ code: 1 });
+  expect(await flags()).toEqual([false]);
+  const { code, stderr } = await importInto(target, line);
+  expect([code, stderr]).toEqual([0, expect.stringContaining('erased in the file, but not in this store')]);
+  expect(await run(LAST_RELEASE, line)).toMatchObject({ code: 0 });
+  expect(await flags()).toEqual([true]);
 });
 
 it('imports into a server of 0.8.0', async () => {

@@ -8,11 +8,11 @@ import { StreamNotFoundError } from '../../client/index.ts';
 import type { GraveyarClient } from '../../client/index.ts';
 import { hasContent } from '../../domain/event.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { extend } from '../erased-flags.ts';
-import type { Range } from '../erased-flags.ts';
 import { IDS_PER_PROBE, probe } from '../probes.ts';
 import { digestOf } from './rebuild-file.ts';
 import type { FileStream, RebuildFile } from './rebuild-file.ts';
+
+type Range = [from: number, to: number];
 
 /** A stream that has neither a plan nor a problem is whole. */
 export interface Finding extends Pick<FileStream, 'plan' | 'offset' | 'problem' | 'hasReadable'> {
@@ -113,4 +113,11 @@ async function knowsAny(client: GraveyarClient, stream: string, ids: Iterable<st
     if (some.push(id) === IDS_PER_PROBE && (await probe(client, stream, some.splice(0))).exists) return true;
   }
   return some.length > 0 && (await probe(client, stream, some)).exists;
+}
+
+/** Adds a revision that lies above the ranges. */
+function extend(ranges: Range[], revision: number): void {
+  const last = ranges.at(-1);
+  if (last?.[1] === revision - 1) last[1] = revision;
+  else ranges.push([revision, revision]);
 }

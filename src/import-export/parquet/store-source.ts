@@ -29,7 +29,7 @@ interface Selection {
   readonly onFindings?: OnFindings;
 }
 
-/** Opens the source. Rejects if the server is too old to report erasures. */
+/** Opens the source. Rejects if the server does not report erasures. */
 export async function storeSource(
   client: GraveyarClient,
   { filter, matches, onFindings }: Selection,
@@ -67,8 +67,6 @@ export async function storeSource(
       for await (const event of client.readAll({ ...options, ...NOTICES, from })) {
         if (isNotice(event)) yield event.json() as NoticeData;
       }
-      // The read may have moved to an older member, which leaves out notices without an error.
-      await confirm(client, limits);
     },
     expired: (exported) => expiredEvents(client, exported, options),
     async *events(from, to) {
@@ -98,8 +96,5 @@ async function confirm(client: GraveyarClient, limits: ReadLimits): Promise<Pick
       ? new CommandFailure('the server did not answer in time', EXIT.unavailable, { cause })
       : cause;
   }
-  throw new CommandFailure(
-    'the server does not report erasures; upgrade all members to 0.3.0, or use --archive',
-    EXIT.conflict,
-  );
+  throw new CommandFailure('the server does not report erasures; upgrade all members, or use --archive', EXIT.conflict);
 }

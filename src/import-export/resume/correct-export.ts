@@ -10,7 +10,6 @@ import { targetOf } from '../../domain/query/relink.ts';
 import type { LinkTarget } from '../../domain/query/relink.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { LinkedEvent } from '../event-line.ts';
@@ -116,21 +115,14 @@ async function checkSelection(correction: Correction): Promise<SavedSelection> {
 
 /** Adds the removals that the system events have not shown. Resolves with a test of the rights. */
 async function addNotices(
-  { client, hasFilter, limits, warn }: Correction,
+  { client, hasFilter, limits }: Correction,
   changes: Changes,
 ): Promise<ExportSource['mayRead']> {
-  const isAdministrator = await mayRead(client, ERASURES_STREAM, limits);
-  if (isAdministrator && !hasFilter) return null;
-  try {
-    const source = await storeSource(client, { filter: null }, limits);
-    // A removal may lie before the last line: a missing right hid it, or it came during an export.
-    for await (const removal of source.removals(0)) addRemoval(changes, removal);
-    return source.mayRead;
-  } catch (error) {
-    if (!(error instanceof CommandFailure) || error.exitCode !== EXIT.conflict) throw error;
-    if (!isAdministrator) warn('the file may keep erased and deleted events; upgrade all members to 0.3.0 or later');
-    return null;
-  }
+  if (!hasFilter && (await mayRead(client, ERASURES_STREAM, limits))) return null;
+  const source = await storeSource(client, { filter: null }, limits);
+  // A removal may lie before the last line: a missing right hid it, or it came during an export.
+  for await (const removal of source.removals(0)) addRemoval(changes, removal);
+  return source.mayRead;
 }
 
 /** Yields the streams of the lines, and those to which their links lead. */

@@ -418,7 +418,7 @@ class Import {
     const some = `${counted(events, 'event of the file is', 'events of the file are')} in the store${advice}`;
     const stored = events === 0 ? 'this run has imported no event' : some;
     const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);
-    const isOpen = events > 0 && [...this.#metadata.values()].some(({ line }) => line.metadata.acl !== undefined);
+    const isOpen = events > 0 && this.#metadata.values().some(({ line }) => line.metadata.acl !== undefined);
     const open = isOpen ? ['the imported streams may lack their ACLs until the import is complete'] : [];
     return new CommandFailure([message, stored, ...open, ...changes].join('\n'), exitCode, { cause: error });
   }

@@ -37,8 +37,7 @@ export class StreamNotes {
   }
 
   add(note: keyof typeof NOTES, stream: string): void {
-    const streams = this.#streams.get(note) ?? { count: 0, named: [] };
-    this.#streams.set(note, streams);
+    const streams = this.#streams.getOrInsert(note, { count: 0, named: [] });
     if (++streams.count <= NAMED_MAX) streams.named.push(JSON.stringify(stream));
   }
 
@@ -47,7 +46,7 @@ export class StreamNotes {
   }
 
   get all(): readonly string[] {
-    const counted = [...this.#streams].map(([note, { count, named }]) => {
+    const counted = this.#streams.entries().map(([note, { count, named }]) => {
       const more = count > NAMED_MAX ? ` and ${count - NAMED_MAX} more` : '';
       return `${NOTES[note]}; this may concern ${named.join(', ')}${more}`;
     });

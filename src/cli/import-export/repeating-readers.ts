@@ -108,7 +108,7 @@ export class RepeatingReaders {
       for (const follower of followers) {
         const warning = `projection ${JSON.stringify(author.name)} writes its output again, with new ids, so this ${follower.kind} cannot recognize it`;
         this.#warnings.add(warning, follower.name);
-        if (!repeating.has(follower)) repeating.set(follower, first);
+        repeating.getOrInsert(follower, first);
       }
     }
   }

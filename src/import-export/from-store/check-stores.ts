@@ -42,7 +42,7 @@ export async function checkTarget(move: MoveContext): Promise<MoveCheckpoint> {
       `this import began with --exclude "${dropped}"; exclude that stream again, or ${NEW_STORE_ADVICE}`,
     );
   }
-  for (const stream of [...exclude].filter((name) => !saved.exclude.includes(name))) {
+  for (const stream of exclude.difference(new Set(saved.exclude))) {
     if (stream.startsWith(SYSTEM_PREFIX) || (await readEdge(client, fitName(stream))).state === 'missing') continue;
     throw new CommandFailure(`--exclude: this store has the stream "${stream}" already; ${NEW_STORE_ADVICE}`);
   }

@@ -11,7 +11,7 @@ import { scratchDatabase } from '../../lib/scratch.ts';
 import type { MoveContext } from './move.ts';
 import type { MoveCheckpoint } from './move-checkpoint.ts';
 
-/** A hash must not be the row id, because `run` throws on Node 26 if that is no safe integer. */
+/** A hash must not be the row id, because `run` throws if that is no safe integer. */
 const TABLES = `
   CREATE TABLE ids (hash INTEGER PRIMARY KEY) WITHOUT ROWID;
   CREATE TABLE heads (hash INTEGER PRIMARY KEY, revision INTEGER) WITHOUT ROWID`;

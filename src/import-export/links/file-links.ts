@@ -40,7 +40,7 @@ export class FileLinks {
 
   /** What the user must know after the import. */
   get notes(): readonly string[] {
-    const doubtful = [...this.#awaited.values()].reduce((sum, count) => sum + count, this.#unchecked);
+    const doubtful = this.#awaited.values().reduce((sum, count) => sum + count, this.#unchecked);
     const notes: string[] = [];
     if (this.#missing > 0) {
       notes.push(

@@ -85,5 +85,5 @@ async function visibleParts(archive: Archive, from: number, end: number): Promis
     for (const { streamId, firstRevision, count } of records) last.set(streamId, firstRevision + count - 1);
   }
   const now = currentAt(archive);
-  return new Map([...retentions].map(([id, retention]) => [id, visibleFrom(retention, last.get(id) ?? -1, now)]));
+  return new Map(retentions.entries().map(([id, retention]) => [id, visibleFrom(retention, last.get(id) ?? -1, now)]));
 }

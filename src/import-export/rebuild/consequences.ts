@@ -44,8 +44,7 @@ export class Warnings {
   readonly #cut = new Set<string>();
 
   add(warning: string, name: string, namesMax = NAMES_MAX): void {
-    const names = this.#names.get(warning) ?? new Set();
-    this.#names.set(warning, names);
+    const names = this.#names.getOrInsertComputed(warning, () => new Set());
     if (names.size < namesMax) names.add(name);
     else if (!names.has(name)) this.#cut.add(warning);
   }

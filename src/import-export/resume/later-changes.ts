@@ -48,7 +48,5 @@ export function addRemoval(changes: Changes, { kind, streamId, ranges }: NoticeD
 }
 
 function changeOf(changes: Changes, stream: string): Change {
-  const change = changes.get(stream) ?? { hasMetadata: false, removedBelow: 0, removedBefore: 0, erased: [] };
-  changes.set(stream, change);
-  return change;
+  return changes.getOrInsert(stream, { hasMetadata: false, removedBelow: 0, removedBefore: 0, erased: [] });
 }

@@ -41,7 +41,7 @@ export function parseConnectionString(
   const rule = `kurrentdb://user@host, with the password in ${PASSWORD_VARIABLE}`;
   if (user?.includes(':') === true) throw invalidArgument(field, 'contains a password, which is visible in "ps"', rule);
   if (user !== undefined && password === '') throw invalidArgument(field, 'has a user without a password', rule);
-  const options = new Map([...new URLSearchParams(query)].map(([name, value]) => [name.toLowerCase(), value]));
+  const options = new Map(new URLSearchParams(query).entries().map(([name, value]) => [name.toLowerCase(), value]));
   const isOff = (name: string): boolean => options.get(name)?.toLowerCase() === 'false';
   if (isOff('tlsverifycert') && !isOff('tls')) {
     throw invalidArgument(field, 'has tlsVerifyCert=false', 'tlsCaFile with the authority of the server');

@@ -127,7 +127,7 @@ export function tagIn({ id, settings, inputs }: SourceProjection, members: Membe
 export function isAhead(one: CheckpointTag, other: CheckpointTag | null): boolean {
   if (other === null) return true;
   if (one.position !== null && other.position !== null) return isAfter(one.position, other.position);
-  return [...one.revisions].some(([stream, revision]) => revision > (other.revisions.get(stream) ?? Infinity));
+  return one.revisions.entries().some(([stream, revision]) => revision > (other.revisions.get(stream) ?? Infinity));
 }
 
 /** Yields each partition that may have a stream with this ending, and the name of that stream. */

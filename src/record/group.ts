@@ -74,7 +74,13 @@ function hintsOf({ streamId, streamNumber, events }: DecidedAppend): RecordHints
  * STORAGE_CORRUPT.
  */
 export function groupOfPages(pages: readonly Uint8Array[]): EncodedGroup {
-  const bytes = Buffer.concat([new Uint8Array(GROUP_HEADER_BYTES), ...pages]);
+  // Subscribers and projections keep groups, so a group must not share a slab of Node's pool.
+  const bytes = Buffer.allocUnsafeSlow(pages.reduce((sum, { length }) => sum + length, GROUP_HEADER_BYTES));
+  let offset = GROUP_HEADER_BYTES;
+  for (const page of pages) {
+    bytes.set(page, offset);
+    offset += page.length;
+  }
   const appends = split(bytes, GROUP_HEADER_BYTES, (record) => new StoredRecord(record));
   if (appends.length === 0) throw corruption('group of appends', 'it has no records');
   bytes[0] = GROUP_VERSION;

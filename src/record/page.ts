@@ -99,7 +99,10 @@ export function recordsOfPage(page: Uint8Array, isWanted: (start: number, end: n
   return records;
 }
 
-/** Copies an item, because a view would keep its whole page in memory. */
+/**
+ * Copies an item, so that its page can be freed or overwritten. For speed, the copy lies in Node's
+ * buffer pool, so it must not be kept beyond the read.
+ */
 export function copyOf(bytes: Uint8Array): Uint8Array {
   const copy = Buffer.allocUnsafe(bytes.length);
   copy.set(bytes);

@@ -8,6 +8,7 @@
  */
 import { Duplex } from 'node:stream';
 import type { Readable } from 'node:stream';
+import { ownCopy } from '../../lib/own-copy.ts';
 
 /** Small chunks are collected in blocks of this size. */
 export const BLOCK_BYTES = 16 * 1024;
@@ -26,7 +27,7 @@ export function pushCompactly(stream: Compacted, chunk: Buffer | null): boolean 
   const waits = chunk !== null && stream.readableFlowing !== true && stream.readableLength > 0;
   const isSmall = waits && chunk.length < BLOCK_BYTES / 2;
   if (!isSmall || (stream[BLOCK]?.filled ?? 0) + chunk.length > BLOCK_BYTES) pushBlock.call(stream);
-  if (!isSmall) return Duplex.prototype.push.call(stream, waits ? copyOf(chunk) : chunk);
+  if (!isSmall) return Duplex.prototype.push.call(stream, waits ? ownCopy(chunk) : chunk);
   if (stream[BLOCK] === undefined) {
     stream[BLOCK] = { bytes: Buffer.allocUnsafeSlow(BLOCK_BYTES), filled: 0 };
     stream.on('resume', pushBlock);
@@ -41,12 +42,5 @@ function pushBlock(this: Compacted): void {
   this[BLOCK] = undefined;
   this.off('resume', pushBlock);
   const bytes = block.bytes.subarray(0, block.filled);
-  Duplex.prototype.push.call(this, block.filled < BLOCK_BYTES / 2 ? copyOf(bytes) : bytes);
-}
-
-/** Not from Node's pool, where a small buffer keeps 8 KiB alive. */
-function copyOf(bytes: Buffer): Buffer {
-  const copy = Buffer.allocUnsafeSlow(bytes.length);
-  bytes.copy(copy);
-  return copy;
+  Duplex.prototype.push.call(this, block.filled < BLOCK_BYTES / 2 ? ownCopy(bytes) : bytes);
 }

@@ -3,8 +3,8 @@
  * loop travel in one message: a message costs 20 µs, a call in it well under 1 µs. Must not know
  * what the calls mean.
  *
- * Invariants: calls arrive in order. Bytes are copied when the call is made, and arrive in memory
- * of their own, so keeping them does not keep the batch.
+ * Invariants: calls arrive in order. Bytes are copied when the call is made, and again when it
+ * arrives, so keeping them does not keep the batch.
  */
 import { Socket } from 'node:net';
 import type { Transferable } from 'node:worker_threads';

@@ -4,6 +4,7 @@
 import type { RecordedEvent } from '../../domain/event.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { ownCopy } from '../../lib/own-copy.ts';
 import type { ExportedStreams } from '../expired-events.ts';
 import type { ExportBatches } from './parquet-file.ts';
 
@@ -29,5 +30,5 @@ export interface ExportSource {
 
 /** Copies the payloads, because a view would keep the events that were not selected in memory. */
 export function detached(event: RecordedEvent): RecordedEvent {
-  return { ...event, data: Buffer.from(event.data), metadata: Buffer.from(event.metadata) };
+  return { ...event, data: ownCopy(event.data), metadata: ownCopy(event.metadata) };
 }

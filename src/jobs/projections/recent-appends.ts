@@ -23,8 +23,6 @@ interface Batch {
 
 /** The estimated memory of an append, besides its bytes. */
 const APPEND_BYTES = 400;
-/** The records of a small batch keep a whole slab of Node's buffer pool alive. */
-const BATCH_BYTES = 8192;
 
 export class RecentAppends {
   readonly #limit: number;
@@ -47,8 +45,9 @@ export class RecentAppends {
       append.isSystem ? isKept(append.streamId) : i === 0 || !isPlaceholder(append, applied[i - 1]),
     );
     if (appends.length > 0) {
-      // System appends count too, because they share their buffers with the others.
-      const bytes = applied.reduce((sum, append) => sum + append.bytes.length + APPEND_BYTES, BATCH_BYTES);
+      // A record is a view, which keeps its whole buffer alive.
+      const buffers = new Set(appends.map((append) => append.bytes.buffer));
+      const bytes = buffers.values().reduce((sum, { byteLength }) => sum + byteLength, appends.length * APPEND_BYTES);
       this.#batches.push({ end: this.#end, appends, bytes });
       this.#bytes += bytes;
     }

@@ -138,7 +138,7 @@ it('gets past a fault when the event is deleted', async () => {
 it('answers only for what fits into its memory, and has no gap', async () => {
   await using scene = await Scene.open();
   const { client } = await scene.lead();
-  const recent = new RecentAppends(20_000);
+  const recent = new RecentAppends(1_300);
   const stop = scene.store.onApplied((appends) => recent.add(appends));
   const count = (from: number, end: number) => (from < recent.firstHeld(end) ? undefined : recent.since(from).length);
   for (const n of [0, 1, 2]) await add(client, 'a', n);

@@ -50,7 +50,12 @@ class ReadCall extends ServerCall {
   onReceiveMessage(message: Uint8Array): void {
     this.requests.hold(message);
     this.requests.keep(message);
-    void this.#answer(message);
+    try {
+      // The message must not reach a function that waits, which would keep its buffer alive.
+      void this.#answer(readReadRequest(message));
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   onReceiveHalfClose(): void {
@@ -71,9 +76,8 @@ class ReadCall extends ServerCall {
   }
 
   /** Never rejects. */
-  async #answer(message: Uint8Array): Promise<void> {
+  async #answer(request: ReadRequest): Promise<void> {
     try {
-      const request = readReadRequest(message);
       this.#isSubscription = request.kind === 'subscription';
       checkLeader(this.#parts, this);
       const source = request.kind === 'subscription' ? request.target : request.read;

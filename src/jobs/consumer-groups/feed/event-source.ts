@@ -7,6 +7,7 @@ import type { CompiledFilter } from '../../../domain/query/compiled-filter.ts';
 import { GROUP_STREAMS } from '../../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import { isStoreError } from '../../../domain/errors.ts';
+import { ownCopy } from '../../../lib/own-copy.ts';
 import type {
   EventBatch,
   EventPipeline,
@@ -268,7 +269,7 @@ export class EventSource {
       isErased: event.erased,
       createdAt: event.createdAt,
       // A copy, because one small event would keep a whole group of appends in memory.
-      content: Buffer.from(wire.subarray(event.start, event.end)),
+      content: ownCopy(wire.subarray(event.start, event.end)),
     }));
   }
 }

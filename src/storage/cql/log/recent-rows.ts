@@ -5,6 +5,7 @@
  * Invariant: it has every row from its first one up to its end.
  */
 import { partitionPoint } from '../../../lib/collections/partition-point.ts';
+import { ownCopy } from '../../../lib/own-copy.ts';
 import type { LogRow, RowRange } from './log-table.ts';
 
 /** Memory of a row besides its page. */
@@ -30,8 +31,11 @@ export class RecentRows {
       this.#bytes = 0;
     }
     this.#end = end;
+    const pageBytes = rows.reduce((sum, { size }) => sum + size, 0);
     for (const row of rows) {
-      this.#rows.push(row);
+      // The driver returns pages in Node's buffer pool, where each could keep a slab alive.
+      const isPooled = row.data !== null && row.data.buffer.byteLength > 2 * pageBytes;
+      this.#rows.push(isPooled ? { ...row, data: ownCopy(row.data) } : row);
       this.#bytes += ROW_BYTES + row.size;
     }
     if (this.#bytes <= this.#bytesMax) return;

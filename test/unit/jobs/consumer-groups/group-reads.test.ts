@@ -37,6 +37,15 @@ it('keep waiting events in memory when the metadata of other streams changes', a
   expect(reads()).toBe(0);
 });
 
+it("keep nothing but its content for an event, and no slab of Node's buffer pool", async () => {
+  const subject = await openGroups();
+  await subject.create('g');
+  await subject.appendOrder();
+  const [first] = await (await join(subject, 1)).next();
+  const { content } = first ?? expect.unreachable();
+  expect(content.buffer.byteLength).toBe(content.length);
+});
+
 it('deliver an event again whose stream gets new metadata all the time', async () => {
   const subject = await openGroups();
   await subject.create('g');

@@ -191,8 +191,11 @@ async function writeTo(
     }
     return count;
   } catch (error) {
-    if (output.errored === null) throw error;
-    throw new CommandFailure(`cannot write ${file}: ${output.errored.message}`, EXIT.disk, { cause: error });
+    if (output.errored !== null)
+      throw new CommandFailure(`cannot write ${file}: ${output.errored.message}`, EXIT.disk, { cause: error });
+    // Node ends the process if it collects an open file.
+    if (output !== stdout) output.end();
+    throw error;
   }
 }
 

@@ -15,6 +15,9 @@ export interface FileLock {
   release(): Promise<void>;
 }
 
+/** Node ends the process if it collects an open handle, so a lock that is forgotten stays here. */
+const held = new Set<fs.FileHandle>();
+
 /**
  * Loads the addon. It is not imported statically, because a server without a data directory runs
  * without it.
@@ -56,7 +59,13 @@ export async function lockFile(path: string): Promise<FileLock> {
     await handle.close();
     throw error instanceof StoreError ? error : fileSystemError('lock', path, error);
   }
-  return { release: () => handle.close() };
+  held.add(handle);
+  return {
+    release: () => {
+      held.delete(handle);
+      return handle.close();
+    },
+  };
 }
 
 async function writeHolder(handle: fs.FileHandle): Promise<void> {

@@ -130,14 +130,6 @@ export class ClusterClient {
   }
 
   /**
-   * The former name of {@link bootstrap}.
-   * @deprecated Use {@link bootstrap}.
-   */
-  found(clusterId: string, memberId: number, options: CallOptions = {}): Promise<void> {
-    return this.bootstrap(clusterId, memberId, options);
-  }
-
-  /**
    * Begins to replace the key by which members recognise each other. It completes by itself when
    * all members have the new key; until then both are valid. Safe to repeat.
    */

@@ -127,16 +127,4 @@ export type { ServerProjection, ServerProjectionFault, ServerProjectionStatus } 
 export type { IndexedField, IndexesClient } from './indexes-client.ts';
 export type { IndexList, IndexStatus } from '../domain/query/index-definition.ts';
 export type { ErasureWork } from '../domain/removal/erasure-work.ts';
-
-// Earlier releases called a read model a projection.
-export type {
-  /** @deprecated Use `ReadModel`. */
-  ReadModel as Projection,
-  /** @deprecated Use `ReadModelLag`. */
-  ReadModelLag as ProjectionLag,
-} from './read-models/read-model.ts';
-export type {
-  /** @deprecated Use `ReadModelOptions`. */
-  ReadModelOptions as ProjectionOptions,
-} from './released-types.ts';
 export type { ClientList, ConnectedClient } from '../domain/connected-client.ts';

@@ -266,8 +266,6 @@ export class ReplicatedStore extends StateReads implements Store {
       ['log_queued_bytes', log.queuedBytes],
       ['log_syncs_total', log.flushes],
       ['log_frames_total', log.frames],
-      // This is the deprecated former name of log_frames_total.
-      ['log_records_total', log.frames],
       ['log_written_bytes_total', log.writtenBytes],
       ['log_entries', log.lastIndex - log.firstIndex + 1],
       ['raft_term', term],

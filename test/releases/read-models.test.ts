@@ -25,8 +25,11 @@ async function scene() {
       deadlineMillis: 60_000,
       onWarning: (message) => warnings.push(message),
     });
-    // oxlint-disable-next-line typescript/no-deprecated -- Early releases have only this name.
-    const projection = client.typed().projection({
+    const typed = client.typed();
+    // Release 0.2.0 calls a read model a projection.
+    const { projection: ofRelease } = typed as { projection?: typeof typed.readModel };
+    const readModel: typeof typed.readModel = (ofRelease ?? typed.readModel).bind(typed);
+    const projection = readModel({
       name: 'n',
       database,
       reset: (tx) => tx.exec('drop table if exists list; create table list (letter text)'),

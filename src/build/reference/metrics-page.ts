@@ -41,7 +41,6 @@ const MEANINGS: Readonly<Record<string, string>> = {
   store_log_entries: 'Entries in the Raft log.',
   store_log_frames_total: 'Frames written to the segment files of the Raft log.',
   store_log_queued_bytes: 'Bytes that wait to be written to the Raft log.',
-  store_log_records_total: 'Deprecated: the former name of store_log_frames_total.',
   store_log_segments: 'Segment files of the Raft log.',
   store_log_syncs_total: 'Syncs of the Raft log to disk.',
   store_log_written_bytes_total: 'Bytes written to the Raft log.',

@@ -82,7 +82,6 @@ export function addClusterCommand(program: Command, terminal: Terminal): void {
   add('members', 'list the members, as the leader sees them', showMembers);
   add('watch', 'print the status of the queried member after every change', watch);
   add('bootstrap [cluster-id]', 'create a cluster from the queried member', bootstrap);
-  add('found [cluster-id]', 'deprecated: the former name of bootstrap', bootstrap);
   add('invite [duration]', 'print a token that lets one new member join; valid for 1h by default', invite);
   add('rotate-key', 'replace the key by which members recognise each other', rotateKey);
   add('add-learner <host:port>', 'add the member at this peer address as a learner, without a vote', addLearner);

@@ -166,14 +166,6 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     );
   }
 
-  /**
-   * The former name of {@link readModel}.
-   * @deprecated Use {@link readModel}.
-   */
-  projection<Tx>(options: ReadModelOptions<E, Tx>): ReadModel {
-    return this.readModel(options);
-  }
-
   /** Validates and encodes an event for an untyped call, such as the append of a session. */
   encode(event: NewTypedEvent<Input>): NewEvent {
     return this.#codec.encode(event, 'event');

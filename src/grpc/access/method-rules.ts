@@ -70,7 +70,6 @@ const cluster: Rules<typeof ClusterService> = {
   getErasure: anyUser,
   readRecords: { needs: 'full-backup', audited: true },
   bootstrap: changesCluster,
-  found: changesCluster,
   addLearner: changesCluster,
   invite: changesCluster,
   rotateKey: changesCluster,

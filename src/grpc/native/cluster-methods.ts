@@ -54,11 +54,6 @@ export function clusterMethods(
   const atLeader = bindService(ClusterService, forwarder);
   const here = bindService(ClusterService, null);
   const stateOf = (own: ClusterStatus): ClusterState => stateMessage(own, risks, backups?.archive());
-  const bootstrap = here('bootstrap', {
-    check: ({ clusterId, memberId }) => [readClusterId(clusterId), required('member_id', memberId)] as const,
-    run: ([clusterId, memberId], signal) => admin.bootstrap(clusterId, memberId, signal),
-    target: String,
-  });
   return {
     status: here('status', {
       read: readNothing,
@@ -77,9 +72,11 @@ export function clusterMethods(
       run: (_request, signal, call) => listClients(admin.status(), { context, forwarder }, call, signal),
     }),
     getErasure: atLeader('getErasure', getErasure(admin, backups, projections)),
-    bootstrap,
-    // FoundRequest has the fields of BootstrapRequest.
-    found: bootstrap,
+    bootstrap: here('bootstrap', {
+      check: ({ clusterId, memberId }) => [readClusterId(clusterId), required('member_id', memberId)] as const,
+      run: ([clusterId, memberId], signal) => admin.bootstrap(clusterId, memberId, signal),
+      target: String,
+    }),
     discard: here('discard', { ...ofMember, run: (id) => admin.discard(id) }),
     heal: atLeader('heal', { ...ofMember, run: (id, signal) => admin.heal(id, signal) }),
     rotateKey: atLeader('rotateKey', { read: readNothing, run: (_, signal) => admin.rotateKey(signal) }),

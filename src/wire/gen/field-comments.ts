@@ -408,8 +408,6 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ListMembersResponse.clusterId": "The cluster's id.",
   "BootstrapRequest.clusterId": "Id of the new cluster, unique among all clusters: 1 to 63 letters, digits and hyphens.",
   "BootstrapRequest.memberId": "Id of the answering member. A member with an empty disk has a new id, so a repeated request cannot reach a member that has lost its disk since.",
-  "FoundRequest.clusterId": "As in BootstrapRequest.",
-  "FoundRequest.memberId": "As in BootstrapRequest.",
   "AddLearnerRequest.peerAddress": "The member's peer address, host:port, not its client address.",
   "AddLearnerRequest.memberId": "Refused (MEMBERSHIP_REFUSED) when another member listens at the address. Not set: any member.",
   "AddLearnerResponse.member": "The new member.",

@@ -30,7 +30,7 @@ export const WHOLE = [
 /** These touch no stored events, or begin a new store. */
 export const WITHOUT_STORE = [
   ...['certs create', 'certs show', 'cql init', 'cql check', 'bench', 'bench-empty-server'],
-  ...['dev-cluster', 'cluster bootstrap', 'cluster found'],
+  ...['dev-cluster', 'cluster bootstrap'],
 ];
 
 /** These tasks are whole too. They show that the meter sees a scan. */

@@ -9,7 +9,6 @@ import type { ClusterAdmin, ClusterStatus, MemberStatus } from '../../../src/por
 import { StoreError } from '../../../src/domain/errors.ts';
 import {
   AddLearnerRequest,
-  FoundRequest,
   RemoveRequest,
   TransferLeadershipRequest,
 } from '../../../src/wire/gen/graveyar/v1/cluster.ts';
@@ -101,16 +100,6 @@ describe('the status of a quarantined member', () => {
     const service = await startService({ cluster: { admin, forwardTls: null } });
     onTestFinished(() => service.stop());
     expect(await service.client().cluster.status()).toMatchObject({ quarantineKind, quarantine: `${kind}: a page` });
-  });
-});
-
-describe('the former name of Bootstrap', () => {
-  it('bootstraps, with the same checks', async () => {
-    const { service, asked } = await leaderOf(new Set([SELF]));
-    const request = (clusterId: string): Uint8Array => FoundRequest.encode({ clusterId, memberId: SELF }).finish();
-    await service.raw().unary(method('Found'), request('c-1'));
-    expect(await service.raw().failure(method('Found'), request(''))).toMatchObject({ code: status.INVALID_ARGUMENT });
-    expect(asked).toEqual([`bootstrap c-1 ${SELF}`]);
   });
 });
 

@@ -74,7 +74,6 @@ const CLUSTER: Record<keyof typeof ClusterService, string> = {
   getErasure: /*        */ 'a a a a a a a a',
   readRecords: /*       */ 'd d d d d d d a',
   bootstrap: /*         */ 'd d a d d d d a',
-  found: /*             */ 'd d a d d d d a',
   addLearner: /*        */ 'd d a d d d d a',
   invite: /*            */ 'd d a d d d d a',
   listClients: /*       */ 'd d a d d d d a',

@@ -414,18 +414,6 @@ export interface BootstrapRequest {
 export interface BootstrapResponse {
 }
 
-/** The former name of BootstrapRequest. */
-export interface FoundRequest {
-  /** As in BootstrapRequest. */
-  clusterId: string;
-  /** As in BootstrapRequest. */
-  memberId: number;
-}
-
-/** The former name of BootstrapResponse. */
-export interface FoundResponse {
-}
-
 /** Names the member to add. */
 export interface AddLearnerRequest {
   /** The member's peer address, host:port, not its client address. */
@@ -2153,98 +2141,6 @@ export const BootstrapResponse: MessageFns<BootstrapResponse> = {
   },
 };
 
-function createBaseFoundRequest(): FoundRequest {
-  return { clusterId: "", memberId: 0 };
-}
-
-export const FoundRequest: MessageFns<FoundRequest> = {
-  encode(message: FoundRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.clusterId !== "") {
-      writer.uint32(10).string(message.clusterId);
-    }
-    if (message.memberId !== 0) {
-      writer.uint32(16).uint64(message.memberId);
-    }
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): FoundRequest {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseFoundRequest();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-          case 1: {
-            if (tag !== 10) {
-              break;
-            }
-
-            message.clusterId = reader.string();
-            continue;
-          }
-          case 2: {
-            if (tag !== 16) {
-              break;
-            }
-
-            message.memberId = longToNumber(reader.uint64());
-            continue;
-          }
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
-function createBaseFoundResponse(): FoundResponse {
-  return {};
-}
-
-export const FoundResponse: MessageFns<FoundResponse> = {
-  encode(_: FoundResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    return writer;
-  },
-
-  decode(input: BinaryReader | Uint8Array, length?: number): FoundResponse {
-    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
-    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
-    if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error("protobuf decode recursion limit exceeded");
-    }
-    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
-    try {
-      const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseFoundResponse();
-      while (reader.pos < end) {
-        const tag = reader.uint32();
-        switch (tag >>> 3) {
-        }
-        if ((tag & 7) === 4 || tag === 0) {
-          break;
-        }
-        reader.skip(tag & 7);
-      }
-      return message;
-    } finally {
-      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
-    }
-  },
-};
-
 function createBaseAddLearnerRequest(): AddLearnerRequest {
   return { peerAddress: "", memberId: undefined };
 }
@@ -3954,20 +3850,6 @@ export const ClusterService = {
     responseSerialize: (value: BootstrapResponse): Buffer => Buffer.from(BootstrapResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): BootstrapResponse => BootstrapResponse.decode(value),
   },
-  /**
-   * The former name of Bootstrap.
-   *
-   * @deprecated
-   */
-  found: {
-    path: "/graveyar.v1.Cluster/Found" as const,
-    requestStream: false as const,
-    responseStream: false as const,
-    requestSerialize: (value: FoundRequest): Buffer => Buffer.from(FoundRequest.encode(value).finish()),
-    requestDeserialize: (value: Buffer): FoundRequest => FoundRequest.decode(value),
-    responseSerialize: (value: FoundResponse): Buffer => Buffer.from(FoundResponse.encode(value).finish()),
-    responseDeserialize: (value: Buffer): FoundResponse => FoundResponse.decode(value),
-  },
   /** Adds the member at an address as a learner. It must not belong to a cluster yet. */
   addLearner: {
     path: "/graveyar.v1.Cluster/AddLearner" as const,
@@ -4142,12 +4024,6 @@ export interface ClusterServer extends UntypedServiceImplementation {
    * is named, and when this member belongs to another cluster.
    */
   bootstrap: handleUnaryCall<BootstrapRequest, BootstrapResponse>;
-  /**
-   * The former name of Bootstrap.
-   *
-   * @deprecated
-   */
-  found: handleUnaryCall<FoundRequest, FoundResponse>;
   /** Adds the member at an address as a learner. It must not belong to a cluster yet. */
   addLearner: handleUnaryCall<AddLearnerRequest, AddLearnerResponse>;
   /**
@@ -4279,26 +4155,6 @@ export interface ClusterClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: BootstrapResponse) => void,
-  ): ClientUnaryCall;
-  /**
-   * The former name of Bootstrap.
-   *
-   * @deprecated
-   */
-  found(
-    request: FoundRequest,
-    callback: (error: ServiceError | null, response: FoundResponse) => void,
-  ): ClientUnaryCall;
-  found(
-    request: FoundRequest,
-    metadata: Metadata,
-    callback: (error: ServiceError | null, response: FoundResponse) => void,
-  ): ClientUnaryCall;
-  found(
-    request: FoundRequest,
-    metadata: Metadata,
-    options: Partial<CallOptions>,
-    callback: (error: ServiceError | null, response: FoundResponse) => void,
   ): ClientUnaryCall;
   /** Adds the member at an address as a learner. It must not belong to a cluster yet. */
   addLearner(

@@ -48,7 +48,7 @@ export interface ErasureProgress {
     readonly done: boolean;
     /** Whether it answers. A member that does not keeps the erasure open. */
     readonly active: boolean;
-    /** How far it is. It is set while the member rewrites its files, and not before 0.6.0. */
+    /** How far it is. It is set while the member rewrites its files. */
     readonly work?: ErasureWork | undefined;
   }[];
   /** The progress in the continuous archive. It is absent if the store has no archive. */
@@ -105,7 +105,7 @@ export class ClusterClient {
     return (await this.#caller.call(ClusterService.listMembers, {}, options)).members.map(memberOf);
   }
 
-  /** Who is connected to each member. It needs the action `cluster-admin`, and release 0.7.0. */
+  /** Who is connected to each member. It needs the action `cluster-admin`. */
   clients(options: CallOptions = {}): Promise<ClientList> {
     return this.#caller.call(ClusterService.listClients, {}, options);
   }

@@ -46,9 +46,8 @@ export interface ClusterMember {
   /** The free space of its disk, in bytes. Null until it has reported it. */
   readonly disk: MemberDisk | null;
   /**
-   * The version and commit that the member runs, such as `0.2.0+1a2b3c4d5e6f`. It is null until the
-   * member has reported its version, and for members before 0.2.0. A server over a CQL database
-   * knows only its own.
+   * The version and commit that the member runs, such as `0.9.0+1a2b3c4d5e6f`. It is null until the
+   * member has reported its version. A server over a CQL database knows only its own.
    */
   readonly version?: string | null;
   /**
@@ -88,7 +87,7 @@ export interface MemberDisk {
   readonly level: string;
   readonly freeBytes: number;
   readonly reserveBytes: number;
-  /** The size of the file system. Not set before 0.7.0. */
+  /** The size of the file system. */
   readonly totalBytes?: number | undefined;
   /** How long a sync of the log takes. It is set only while the disk is slow. */
   readonly slowSyncMillis?: number | undefined;
@@ -150,8 +149,8 @@ export interface ClusterState extends Pick<ClusterMember, 'stuck' | 'snapshot'> 
   /** Why the answering member must not serve, as text for people. Null when it may serve. */
   readonly quarantine: string | null;
   /**
-   * The kind of quarantine, with the values of {@link ClusterMember.quarantine}. `unknown` when the
-   * member's version does not report it. Null when it may serve.
+   * The kind of quarantine, with the values of {@link ClusterMember.quarantine}. Null when the
+   * member may serve.
    */
   readonly quarantineKind: string | null;
   /**
@@ -179,16 +178,15 @@ export interface ClusterState extends Pick<ClusterMember, 'stuck' | 'snapshot'> 
 export function stateOf(message: StateMessage | undefined): ClusterState {
   if (message === undefined) throw malformed();
   const { clusterId, leaderId = null, newestEventAt = null, members, archive, ...rest } = message;
-  const quarantine = textOrNull(rest.quarantine);
   return {
     ...rest,
     clusterId: textOrNull(clusterId),
     leaderId,
     newestEventAt,
-    quarantine,
+    quarantine: textOrNull(rest.quarantine),
     stuck: rest.stuck ?? null,
     snapshot: rest.snapshot ?? null,
-    quarantineKind: quarantine === null ? null : (textOrNull(rest.quarantineKind) ?? 'unknown'),
+    quarantineKind: textOrNull(rest.quarantineKind),
     archive: archive === undefined ? null : archiveOf(archive),
     members: members.map(memberOf),
   };
@@ -206,12 +204,8 @@ export function textOrNull(text: string): string | null {
 /** The member that the message describes. */
 export function memberOf(message: MemberMessage): ClusterMember {
   const { active = null, matchIndex = null, snapshotting = null, disk = null, version = null, role, ...rest } = message;
-  // Old leaders do not send it. Without a value, an operator would never restart a
-  // member to update it.
-  const { caughtUp = snapshotting === null ? null : !snapshotting } = message;
-  const { healthy = active === null ? null : active && caughtUp === true } = message;
   const quarantine = textOrNull(message.quarantine);
-  const { priority = null, snapshot = null } = message;
+  const { caughtUp = null, healthy = null, priority = null, snapshot = null } = message;
   const reported = { quarantine, disk, version, stuck: faultOf(message.stuck) ?? null, priority, snapshot };
   return { ...rest, role: roleOf(role), active, matchIndex, snapshotting, caughtUp, healthy, ...reported };
 }

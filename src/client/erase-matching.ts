@@ -142,9 +142,7 @@ function selectorMessage(selector: EraseSelector): EraseMatchingRequest['selecto
 
 /** A page's error may say that nothing was done, although earlier pages have `erased` events. */
 function explain(error: unknown, erased: number | null): never {
-  if (!(error instanceof GraveyarError)) throw error;
-  if (error.code === 'UNIMPLEMENTED') error.message = `erasing by selection needs 0.5.0 or later: ${error.message}`;
-  if (erased !== null) {
+  if (error instanceof GraveyarError && erased !== null) {
     error.message = `the erasure is incomplete after ${counted(erased, 'event')}, so repeat it; its next step failed: ${error.message}`;
   }
   throw error;

@@ -71,8 +71,8 @@ export class WrongExpectedVersionError extends GraveyarError {
 
   /**
    * All events after the expected version, if the append asked for `missedEvents`. It is undefined
-   * when there are too many events, when the caller may not read them, when the stream was deleted
-   * or truncated since, and with an older server. Read the stream in those cases.
+   * when there are too many events, when the caller may not read them, and when the stream was
+   * deleted or truncated since. Read the stream in those cases.
    */
   get missedEvents(): RecordedEvent[] | undefined {
     return this.#missed === undefined ? undefined : decodeEvents(this.#missed);

@@ -24,7 +24,7 @@ import { erasePages } from './erase-matching.ts';
 import type { ErasedMatches, EraseMatchingOptions, EraseSelector } from './erase-matching.ts';
 import { eraseEventsRequest, eraseStreamRequest, untilErased, warningsAfter } from './erasure.ts';
 import type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
-import { GraveyarError, StreamNotFoundError } from './errors.ts';
+import { StreamNotFoundError } from './errors.ts';
 import { openTls } from './connection/open-tls.ts';
 import { EventStream } from './read/event-stream.ts';
 import { Deliveries } from './consumer-groups/deliveries.ts';
@@ -42,7 +42,7 @@ import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read
 import type { RecordedEvent } from './read/recorded-event.ts';
 import { QueryWarnings } from './read/query-warnings.ts';
 import { checkQuery } from './read/request-fields.ts';
-import { explainOldServer, suggestIndex } from './read/search.ts';
+import { suggestIndex } from './read/search.ts';
 import { countEvents, listEventTypes } from './read/summaries.ts';
 import type { SummaryOptions } from './read/summaries.ts';
 import { metadataStateOf, deleteStreamRequest, setMetadataRequest } from './stream-metadata.ts';
@@ -79,7 +79,7 @@ export interface MetadataOptions extends CallOptions {
 export interface SetMetadataOptions extends ChangeOptions {
   /** A UUID that makes a repeated call set the metadata once. Default: a new one for each call. */
   readonly id?: string;
-  /** For imports: takes the time of the newest event. Servers before 0.8.0 refuse the call. */
+  /** For imports: takes the time of the newest event. */
   readonly backdated?: boolean;
 }
 
@@ -233,9 +233,7 @@ export class GraveyarClient {
     const results = this.#caller.append(TRANSACTION, request, options).then(
       ({ appends }) => appends,
       (error: unknown) => {
-        throw suggestIndex(explainOldServer(error), () =>
-          checkQuery(options.condition?.query ?? { items: [] }, 'query'),
-        );
+        throw suggestIndex(error, () => checkQuery(options.condition?.query ?? { items: [] }, 'query'));
       },
     );
     return span?.endWith(results) ?? results;
@@ -347,7 +345,7 @@ export class GraveyarClient {
     return (await this.#caller.call(EventStoreService.findForgetting, { streamIds: [] }, {})).backdates;
   }
 
-  /** Returns those of up to 1,000 streams that have `forgetRemovedIds`. It needs release 0.7.0. */
+  /** Returns those of up to 1,000 streams that have `forgetRemovedIds`. */
   async [FIND_FORGETTING](streamIds: string[]): Promise<readonly string[]> {
     return (await this.#caller.call(EventStoreService.findForgetting, { streamIds }, {})).streamIds;
   }
@@ -364,10 +362,7 @@ export class GraveyarClient {
     options: SetMetadataOptions = {},
   ): Promise<number> {
     const request = () => setMetadataRequest(streamId, metadata, options);
-    const answer = await this.#remove(EventStoreService.setStreamMetadata, request, options, streamId);
-    if (metadata.forgetRemovedIds !== true || answer.knowsForgetting) return answer.revision;
-    const problem = `the metadata of stream "${streamId}" was stored without forgetRemovedIds, because the leader is older than 0.5.0`;
-    throw new GraveyarError('UNIMPLEMENTED', `${problem}; upgrade all members, and set it again`, false);
+    return (await this.#remove(EventStoreService.setStreamMetadata, request, options, streamId)).revision;
   }
 
   /**

@@ -8,7 +8,6 @@ import { indexStatusOf } from '../wire/index-status.ts';
 import { checkBoolean, checkKeys, checkList, checkText, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { RpcCaller } from './connection/caller.ts';
-import { GraveyarError } from './errors.ts';
 
 /** The field that an index covers. Set either `data` or `metadata`. */
 export interface IndexedField {
@@ -30,7 +29,7 @@ export class IndexesClient {
 
   /** Returns the indexes with their size and progress, as one member has them. */
   async list(options: CallOptions = {}): Promise<IndexList> {
-    const list = await this.#call(SERVICE.listIndexes, {}, options);
+    const list = await this.#caller.call(SERVICE.listIndexes, {}, options);
     return { ...list, indexes: list.indexes.map(indexStatusOf) };
   }
 
@@ -52,28 +51,21 @@ export class IndexesClient {
           : { $case: 'data', data: checkText(data, 'field.data') },
       types: types === undefined ? undefined : { names: checkList(types, 'field.types', checkText) },
     } satisfies CreateIndexRequest;
-    await this.#call(SERVICE.createIndex, request, options, 'append');
+    await this.#caller.call(SERVICE.createIndex, request, options, 'append');
   }
 
   /** Drops an index of a field. Returns false if there was none, which a retry may also find. */
   async drop(name: string, options: CallOptions = {}): Promise<boolean> {
-    return (await this.#call(SERVICE.dropIndex, { name: checkText(name, 'name') }, options, 'append')).existed;
+    return (await this.#caller.call(SERVICE.dropIndex, { name: checkText(name, 'name') }, options, 'append')).existed;
   }
 
   /** Switches the built-in index `category`, `event-id` or `correlation` on or off. */
   async switch(name: string, on: boolean, options: CallOptions = {}): Promise<void> {
-    await this.#call(
+    await this.#caller.call(
       SERVICE.switchIndex,
       { name: checkText(name, 'name'), on: checkBoolean(on, 'on') },
       options,
       'append',
     );
   }
-
-  readonly #call: RpcCaller['call'] = (...call) =>
-    this.#caller.call(...call).catch((cause: unknown) => {
-      if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
-      const message = `indexes need 0.4.0 or later, on the member that answers and on the leader: ${cause.message}`;
-      throw new GraveyarError(cause.code, message, false, { cause });
-    });
 }

@@ -3,7 +3,7 @@
  * are in `read-models/`.
  */
 import { randomUUID } from 'node:crypto';
-import { OLD_LEADER, TRIAL_OUTCOMES, trialLimits } from '../domain/projection-trial.ts';
+import { TRIAL_OUTCOMES, trialLimits } from '../domain/projection-trial.ts';
 import type { ServerProjectionTrial } from '../domain/projection-trial.ts';
 import { PROJECTION_STATUSES } from '../domain/server-projection.ts';
 import type { ServerProjection, ServerProjectionImport } from '../domain/server-projection.ts';
@@ -12,7 +12,6 @@ import { checkBoolean, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
 import type { RpcCaller, UnaryMethodDefinition } from './connection/caller.ts';
-import { GraveyarError } from './errors.ts';
 
 /** Options of {@link ServerProjectionsClient.create}. */
 export interface NewServerProjection extends CallOptions {
@@ -20,7 +19,7 @@ export interface NewServerProjection extends CallOptions {
   readonly emit?: boolean | undefined;
   /** Whether the projection waits for `start`. Default: false. */
   readonly stopped?: boolean | undefined;
-  /** Runs the script under KurrentDB's rules, which all members must know. Default: false. */
+  /** Runs the script under KurrentDB's rules. Default: false. */
   readonly kurrentRules?: boolean | undefined;
   /** Notes each stream that the script creates in `$projections-NAME-emittedstreams`. */
   readonly tracksStreams?: boolean | undefined;
@@ -74,11 +73,6 @@ export interface ServerProjectionState<State = unknown, Result = State> {
 }
 
 const SERVICE = wire.ProjectionsService;
-const LATER_METHODS: Readonly<Record<string, string>> = {
-  [SERVICE.replaceProjection.path]: 'nothing was saved, because an edit with an etag needs 0.6.0',
-  [SERVICE.tryProjection.path]: 'trying a script needs 0.6.0',
-  [SERVICE.listPartitions.path]: 'listing partitions needs 0.7.0',
-};
 
 /** A call that names a missing projection rejects with the code PROJECTION_NOT_FOUND. */
 export class ServerProjectionsClient {
@@ -131,7 +125,7 @@ export class ServerProjectionsClient {
     options: CallOptions = {},
   ): Promise<string> {
     const request = { ...checkEdit(change), name: checkText(name, 'name'), etag: checkText(etag, 'etag') };
-    return (await this.#call(SERVICE.replaceProjection, request, options, 'append')).etag;
+    return (await this.#caller.call(SERVICE.replaceProjection, request, options, 'append')).etag;
   }
 
   /**
@@ -148,8 +142,7 @@ export class ServerProjectionsClient {
       from: checkWhole(options.from ?? 0, 'from'),
       resume: checkBoolean(options.resume ?? false, 'resume'),
     });
-    const { knowsResume, ...report } = await this.#call(SERVICE.tryProjection, request, options);
-    if (options.resume === true && !knowsResume) throw new GraveyarError('UNIMPLEMENTED', OLD_LEADER, false);
+    const { knowsResume: _, ...report } = await this.#caller.call(SERVICE.tryProjection, request, options);
     // A later release may have more limits.
     return { ...report, ...failureOf(report), outcome: TRIAL_OUTCOMES[report.outcome - 1] ?? 'size-limit' };
   }
@@ -188,13 +181,13 @@ export class ServerProjectionsClient {
 
   /** Returns a projection with its script, status and lag. */
   async get(name: string, options: CallOptions = {}): Promise<ServerProjection> {
-    const { projection } = await this.#call(SERVICE.getProjection, { name: checkText(name, 'name') }, options);
+    const { projection } = await this.#caller.call(SERVICE.getProjection, { name: checkText(name, 'name') }, options);
     return projectionOf(projection);
   }
 
   /** Returns the projections that the caller may read, sorted by name. */
   async list(options: CallOptions = {}): Promise<ServerProjection[]> {
-    return (await this.#call(SERVICE.listProjections, {}, options)).projections.map(projectionOf);
+    return (await this.#caller.call(SERVICE.listProjections, {}, options)).projections.map(projectionOf);
   }
 
   /**
@@ -221,7 +214,7 @@ export class ServerProjectionsClient {
         wait: atLeast === 'end',
       };
     };
-    const { state, result, position = null } = await this.#call(SERVICE.getProjectionState, request, options);
+    const { state, result, position = null } = await this.#caller.call(SERVICE.getProjectionState, request, options);
     return { state: textOf(state), result: textOf(result), position };
   }
 
@@ -231,37 +224,20 @@ export class ServerProjectionsClient {
   async *partitions(name: string, options: CallOptions = {}): AsyncGenerator<string, void> {
     const request = { name: checkText(name, 'name'), pageToken: '' };
     do {
-      const page = await this.#call(SERVICE.listPartitions, request, options);
+      const page = await this.#caller.call(SERVICE.listPartitions, request, options);
       yield* page.partitions;
       request.pageToken = page.nextPageToken;
     } while (request.pageToken !== '');
   }
 
-  async #change<Request extends ServerProjectionChange & { readonly name: string }>(
-    method: UnaryMethodDefinition<Request, { readonly knowsRules?: boolean; readonly knowsImport?: boolean }>,
+  async #change<Request extends { readonly name: string }, Response>(
+    method: UnaryMethodDefinition<Request, Response>,
     request: Request,
     options: CallOptions,
   ): Promise<void> {
     checkText(request.name, 'name');
-    const { knowsRules, knowsImport } = await this.#call(method, request, options, 'append');
-    if (request.imported !== undefined && knowsImport !== true) {
-      throw new GraveyarError('UNIMPLEMENTED', 'imported states need 0.5.0 or later on all members', false);
-    }
-    const needed = [
-      ...(request.kurrentRules === true ? ["KurrentDB's rules"] : []),
-      ...((request.emitFrom ?? 0) > 0 ? ['emitFrom'] : []),
-    ];
-    if (needed.length === 0 || knowsRules === true) return;
-    const problem = `server projection "${request.name}" was stored without ${needed.join(' and ')}, because the leader is older than 0.4.0`;
-    throw new GraveyarError('UNIMPLEMENTED', `${problem}; upgrade all members, and update the projection`, false);
+    await this.#caller.call(method, request, options, 'append');
   }
-
-  readonly #call: RpcCaller['call'] = (...call) =>
-    this.#caller.call(...call).catch((cause: unknown) => {
-      if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
-      const need = LATER_METHODS[call[0].path] ?? 'server projections need 0.3.0';
-      throw new GraveyarError(cause.code, `${need} or later on all members`, false, { cause });
-    });
 }
 
 function checkEdit(change: ServerProjectionEdit): Omit<wire.ReplaceProjectionRequest, 'name' | 'etag'> {

@@ -228,7 +228,7 @@ export class Connection {
       this.#options.tls !== null && client.getChannel().getConnectivityState(false) === connectivityState.READY;
     const id = this.#options.clusterId?.() ?? '';
     if (id === '') return isCertified;
-    // Servers before 0.8.0 answer with an error.
+    // A proxy may not route health checks.
     return isServing(client, CLUSTER_SERVICE + id, Infinity, signal).catch(() => isCertified);
   }
 

@@ -1,9 +1,6 @@
 /**
  * Converts the filters and queries of events, which the server receives, and sends back with
  * consumer groups.
- *
- * Invariant: an item with fields has no types and tags where an older server looks for them. So
- * that server refuses the item, and does not answer another question.
  */
 import type { Filter } from '../domain/query/filter.ts';
 import { namesFields, namesTerms } from '../domain/query/query.ts';

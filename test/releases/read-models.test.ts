@@ -80,5 +80,5 @@ it('a version takes over from 0.2.0, and rebuilds whatever 0.2.0 has written sin
 it('does not go on without removals when the server is too old to report them', async () => {
   const { start, warnings } = await scene();
   start(today, 'n', { handleRemoval: () => 0 });
-  await expect.poll(() => warnings[0]).toContain('needs release 0.3.0');
+  await expect.poll(() => warnings[0]).toContain('needs servers of 0.8.0');
 });

@@ -31,8 +31,6 @@ const UNARY_MILLIS = 60_000;
 const REFUSED_MILLIS = 1_000;
 /** Appends that got no answer in the time that their callers allowed end with these codes. */
 const GIVEN_UP: ReadonlySet<unknown> = new Set([Code.DEADLINE_EXCEEDED, Code.CANCELLED]);
-/** An older server refuses a transaction in a list with this message, and stores nothing. */
-const NO_TRANSACTIONS = 'append: must be set';
 
 /** The result of an append or a transaction. */
 export type Written = AppendResult | AppendTransactionResponse;
@@ -79,8 +77,6 @@ export interface AppendAttempt {
 export class SharedAppends {
   readonly #clock: Clock;
   readonly #multiplexerOf: (client: Client) => Multiplexer<Written>;
-  /** Until when transactions are unary calls, because the leader is older. */
-  #olderUntil = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -99,16 +95,15 @@ export class SharedAppends {
   ): Promise<Result> {
     const { requiresLeader, authorization, deadline, signal } = attempt;
     const multiplexer = this.#multiplexerOf(client);
-    const isTransaction = kind.tag === TRANSACTION.tag;
-    const isTooNew = isTransaction && this.#clock.monotonicMillis() < this.#olderUntil;
-    if (isTooNew || !multiplexer.admits(request)) return this.#unary(client, kind, request, attempt);
+    if (!multiplexer.admits(request)) return this.#unary(client, kind, request, attempt);
     const shared = multiplexer.call(requiresLeader, authorization);
     try {
       // The server answers each kind of request with its own kind of result.
       return (await shared.send(request, deadline, signal, kind.tag)) as Result;
     } catch (error) {
-      const { code, details } = error as Partial<ServiceError>;
+      const { code } = error as Partial<ServiceError>;
       const failedAt = this.#clock.monotonicMillis();
+      // A proxy may route only the methods that it was told about.
       const isUnknown = code === Code.UNIMPLEMENTED;
       // Some proxies forward nothing until the call ends.
       const isStuck = !shared.isAnswered && failedAt - multiplexer.silentSince >= SILENCE_MILLIS;
@@ -116,9 +111,7 @@ export class SharedAppends {
       // A server that has no place for another streaming call still has some for unary calls.
       const isRefused = !shared.isAnswered && code === Code.RESOURCE_EXHAUSTED;
       if (isRefused) multiplexer.pause(REFUSED_MILLIS);
-      const isOlder = isTransaction && code === Code.INVALID_ARGUMENT && details === NO_TRANSACTIONS;
-      if (isOlder) this.#olderUntil = failedAt + UNARY_MILLIS;
-      if (isUnknown || isRefused || isOlder) return this.#unary(client, kind, request, attempt);
+      if (isUnknown || isRefused) return this.#unary(client, kind, request, attempt);
       throw error;
     }
   }

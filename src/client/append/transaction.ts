@@ -29,10 +29,10 @@ export interface TransactionPart {
    * Only with `sequence`: the revision of the first event. A revision that the stream has passed is
    * refused, unless the part is a repetition. A revision above the stream's next one truncates the
    * stream there. If that removes events, it needs the right to delete. A part without events
-   * leaves the stream empty before this revision. Servers before 0.5.0 refuse the call.
+   * leaves the stream empty before this revision.
    */
   readonly firstRevision?: number | undefined;
-  /** Only with `sequence`: stores the events as erased. Servers before 0.8.0 ignore this. */
+  /** Only with `sequence`: stores the events as erased. */
   readonly erased?: boolean | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface TransactionOptions extends CallOptions {
   /**
    * Fails the transaction when an event after `afterPosition` matches `query`. Without
    * `afterPosition`, or with null, any event counts. With `all` instead of a query, every event
-   * outside of system streams matches; a leader before 0.4.0 refuses that.
+   * outside of system streams matches.
    */
   readonly condition?: ({ readonly query: QueryInput } | { readonly all: true; readonly query?: never }) & {
     readonly afterPosition?: number | null | undefined;
@@ -51,7 +51,7 @@ export interface TransactionOptions extends CallOptions {
   /**
    * For imports: the parts take effect one after the other, and not atomically. A stream may have
    * several parts. If a part is refused, no later one is appended: the result is then shorter than
-   * the parts, and the call rejects if it would be empty. Servers before 0.3.0 ignore this option.
+   * the parts, and the call rejects if it would be empty.
    */
   readonly sequence?: boolean;
   /**
@@ -126,7 +126,6 @@ function hasSourcePositions({ events, firstRevision }: TransactionPart): boolean
 
 function matchFields({ query, all }: { readonly query?: unknown; readonly all?: unknown }): AppendCondition {
   if (all !== true) return { query: queryMessage(checkQuery(query, 'condition.query')) };
-  // An older server would check the query alone.
   if (query !== undefined) throw invalid('condition', 'has both query and all', 'one of them');
   return { query, all };
 }

@@ -28,9 +28,7 @@ export interface LoadedState<State> {
 /** The outcome of a command, with the state after it; for a duplicate, the current state. */
 export interface CommandResult<State, E extends DomainEvent> {
   readonly state: State;
-  /**
-   * As in {@link LoadedState}. A handler always sets it; mocks written for release 0.2.0 do not.
-   */
+  /** As in {@link LoadedState}. A handler always sets it, but a mock need not. */
   readonly revision?: number | null;
   /**
    * The command's events. For a duplicate, these are the events that were stored the first time, as

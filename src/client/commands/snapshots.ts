@@ -11,7 +11,7 @@ import { NO_SNAPSHOT_TYPE, SNAPSHOT_TYPE, snapshotStreamOf } from '../../domain/
 import { defined } from '../../lib/assert.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
-import { InvalidArgumentError, WrongExpectedVersionError } from '../errors.ts';
+import { WrongExpectedVersionError } from '../errors.ts';
 import type { Expected } from '../new-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import type { EventRef, NextCall } from './boundary.ts';
@@ -153,13 +153,7 @@ export class CommandSnapshots<State> {
     const { client } = this.#parts;
     const own = this.#streamOf(streamId);
     const { lastRevision } = await client.append(own, [{ type: NO_SNAPSHOT_TYPE }], nextCall());
-    try {
-      return await client.eraseEvents(own, [[0, lastRevision]], { ...nextCall(), reason: 'snapshots forgotten' });
-    } catch (error) {
-      // Before 0.2.0, the CQL engine refuses erasures. The new event has displaced the snapshot.
-      if (error instanceof InvalidArgumentError && error.field === 'ranges') return null;
-      throw error;
-    }
+    return client.eraseEvents(own, [[0, lastRevision]], { ...nextCall(), reason: 'snapshots forgotten' });
   }
 
   #stateOf(stored: Stored<State>): HeldState<State> | null {

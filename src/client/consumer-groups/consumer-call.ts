@@ -223,7 +223,7 @@ export class ConsumerCall implements Settler {
 
   /**
    * Finds the deliveries whose time ran out while this process was frozen or blocked. Handlers
-   * continue before the server's notice is read, and servers before 0.3.0 send no notice.
+   * continue before the server's notice is read.
    */
   #revokeOverdue(now: number): void {
     const since = now - this.#acknowledgeMillis;

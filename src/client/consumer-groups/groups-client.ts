@@ -9,10 +9,10 @@ import type {
   SearchParkedResponse,
   UnparkResponse,
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { checkText, invalid } from '../arguments.ts';
+import { checkText } from '../arguments.ts';
 import type { RpcCaller } from '../connection/caller.ts';
 import type { CallOptions } from '../client-options.ts';
-import { GraveyarError, GroupExistsError, GroupNotFoundError, InvalidArgumentError } from '../errors.ts';
+import { GraveyarError, GroupExistsError, GroupNotFoundError } from '../errors.ts';
 import { timeLeft } from '../connection/time-left.ts';
 import { creationMessage, groupOf, hasDelay, isSameSource, seekMessage, settingsMessage } from './group-messages.ts';
 import type { ConsumerGroup, GroupSeek, NewGroup } from './group-messages.ts';
@@ -42,19 +42,11 @@ export class GroupsClient {
   async create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const request = creationMessage(name, group);
     this.#queries.ofFilter(group);
-    try {
-      const { sourceWarning, startWarning } =
-        request.webhook === undefined
-          ? await this.#caller.call(SERVICE.createGroup, request.group, options, 'append')
-          : await this.#caller.call(SERVICE.createWebhook, request, options, 'append');
-      this.#warnOf(sourceWarning, startWarning);
-    } catch (error) {
-      // An older server does not know the field that has the source of a delayed consumer group.
-      const isOlder = error instanceof InvalidArgumentError && error.field === 'source' && hasDelay(group.settings);
-      if (!isOlder) throw error;
-      const message = `consumer group "${name}" was not created: a delay needs servers of version 0.5.0 or later`;
-      throw new GraveyarError('UNIMPLEMENTED', message, false, { cause: error });
-    }
+    const { sourceWarning, startWarning } =
+      request.webhook === undefined
+        ? await this.#caller.call(SERVICE.createGroup, request.group, options, 'append')
+        : await this.#caller.call(SERVICE.createWebhook, request, options, 'append');
+    this.#warnOf(sourceWarning, startWarning);
   }
 
   /**
@@ -117,12 +109,7 @@ export class GroupsClient {
   /** Changes the given settings. If any of them changes, consumers connect again by themselves. */
   async update(name: string, settings: Partial<GroupSettings>, options: CallOptions = {}): Promise<void> {
     const request = { name: checkText(name, 'name'), settings: settingsMessage(settings) };
-    const left = timeLeft(this.#caller.settings.clock, options, 'the update of the consumer group');
-    // An older server would ignore the delay, and report success.
-    if (hasDelay(settings) && !hasDelay((await this.get(name, options)).settings)) {
-      throw invalid('settings.delayMillis', `cannot be added to consumer group "${name}"`, 'a new consumer group');
-    }
-    await this.#caller.call(SERVICE.updateGroup, request, { ...options, ...left() }, 'append');
+    await this.#caller.call(SERVICE.updateGroup, request, options, 'append');
   }
 
   /**
@@ -130,19 +117,19 @@ export class GroupsClient {
    * are skipped. Earlier parked events stay parked. Consumers connect again by themselves.
    */
   async seek(name: string, seek: GroupSeek, options: CallOptions = {}): Promise<SeekOutcome> {
-    const outcome = await this.#callNewer(SERVICE.seekGroup, seekMessage(name, seek), options, 'append');
+    const outcome = await this.#caller.call(SERVICE.seekGroup, seekMessage(name, seek), options, 'append');
     this.#warnOf(outcome.startWarning);
     return { ...outcome, after: outcome.after ?? null };
   }
 
   /** Stops the deliveries until {@link start}. Consumers stay, and may settle what they hold. */
   async stop(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#callNewer(SERVICE.stopGroup, { name: checkText(name, 'name') }, options, 'append');
+    await this.#caller.call(SERVICE.stopGroup, { name: checkText(name, 'name') }, options, 'append');
   }
 
   /** Lets a stopped consumer group deliver again. */
   async start(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#callNewer(SERVICE.startGroup, { name: checkText(name, 'name') }, options, 'append');
+    await this.#caller.call(SERVICE.startGroup, { name: checkText(name, 'name') }, options, 'append');
   }
 
   /** Deletes a consumer group and its parked events. Succeeds when there is none. */
@@ -152,7 +139,7 @@ export class GroupsClient {
 
   /**
    * Like {@link delete}, and resolves to the last checkpoint. That is null if the consumer group
-   * was gone already, or the leader is older than 0.7.0.
+   * was gone already.
    */
   async deleteWithCheckpoint(name: string, options: CallOptions = {}): Promise<LastCheckpoint | null> {
     const request = { name: checkText(name, 'name') };
@@ -239,7 +226,7 @@ export class GroupsClient {
     if (selection.ids?.length === 0) return { replayed: 0, discarded: 0 };
     const request = { ...selected, group: checkText(group, 'group'), discard };
     if (request.filter !== undefined || request.releaseHeld === true) {
-      return this.#callNewer(
+      return this.#caller.call(
         SERVICE.unpark,
         request,
         discard ? { ...options, onDoubt: giveUpDiscard } : options,
@@ -279,7 +266,7 @@ export class GroupsClient {
     const request = { group: checkText(group, 'group'), pageSize: 1000, filter: parkedFilterOf(options), summary };
     let after: number | undefined;
     do {
-      const page = await this.#callNewer(
+      const page = await this.#caller.call(
         SERVICE.searchParked,
         { ...request, after },
         { ...options, ...left() },
@@ -289,13 +276,6 @@ export class GroupsClient {
       after = page.next;
     } while (after !== undefined);
   }
-
-  readonly #callNewer: RpcCaller['call'] = (...call) =>
-    this.#caller.call(...call).catch((cause: unknown) => {
-      if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
-      const message = 'nothing was done, because this request needs 0.7.0 or later on all members';
-      throw new GraveyarError(cause.code, message, false, { cause });
-    });
 
   #warnOf(...warnings: readonly (string | undefined)[]): void {
     for (const warning of warnings) if (warning !== undefined) this.#warn(warning);

@@ -38,11 +38,11 @@ export interface Webhook {
   readonly owner: string;
   /** How much longer the previous secret also signs. */
   readonly overlapMillis: number;
-  /** It changes with the hidden settings. Servers before version 0.5.0 leave it empty. */
+  /** It changes with the hidden settings. */
   readonly version?: string;
   /**
    * Whether the receiver has accepted an event from this leader since the consumer group last
-   * changed. Servers before version 0.6.0 leave it out.
+   * changed.
    */
   readonly hasAccepted?: boolean | undefined;
 }

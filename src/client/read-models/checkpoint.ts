@@ -1,13 +1,10 @@
 /**
- * What the texts of a checkpoint mean. Tables and adapters of release 0.2.0 keep only its three
- * fields, so the version and the fingerprint are within those.
+ * What the texts of a checkpoint mean. Existing tables and applications' adapters keep only its
+ * three fields, so the version and the fingerprint are within those.
  *
  * - `claim` is `v2:UUID` while an instance of version 2 is active, and `v2:` while none is. Without
  *   a version, it is `UUID` or null.
  * - `store` is the store's identity as JSON, with the fingerprint and the skips as further members.
- *
- * Invariant: release 0.2.0 cannot write a read model without replacing the claim. That removes the
- * version, so an instance with a version never trusts what such an instance has written.
  */
 import { randomUUID } from 'node:crypto';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
@@ -67,7 +64,7 @@ export function storeOf({ store }: Checkpoint): StoreIdentity | null {
 /**
  * Compares the definition with the one that has written the same version of the read model. Throws
  * PROJECTION_CONFLICT for another filter. Returns a warning for other code, which may be only
- * another build, and for definitions without a version, which release 0.2.0 did not refuse.
+ * another build, and for definitions without a version.
  */
 export function checkFingerprint(
   saved: Checkpoint | null,

@@ -144,7 +144,7 @@ export class ReadModelClaim {
       throw this.#classified(error, false);
     });
     if (found !== null && versionOf(found) < versionOf(this.#own)) {
-      const other = versionOf(found) === 0 ? 'no version or the SDK 0.2.0' : `version ${versionOf(found)}`;
+      const other = versionOf(found) === 0 ? 'no version' : `version ${versionOf(found)}`;
       this.#parts.warn(`${title} is rebuilt, because an instance with ${other} has taken it over`);
     }
     const behind = outdated(found, this.#definition);

@@ -86,7 +86,8 @@ export class Instance {
     for await (const message of subscription.messages()) {
       if (message.kind === 'confirmed') {
         if (!source.includeRemovals || message.includesRemovals === true) continue;
-        throw new Outage('the server does not report removals: handleRemoval needs release 0.3.0 on all members');
+        // Going on would keep erased data in the read model.
+        throw new Outage('the server does not report removals: this SDK needs servers of 0.8.0 or later');
       }
       const { store } = subscription;
       if (message.kind === 'events') {

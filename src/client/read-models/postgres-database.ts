@@ -3,8 +3,8 @@
  * last only for a transaction, so it works behind a pooler too.
  *
  * An instance that freezes within a transaction keeps its lock. So a transaction sends heartbeats,
- * and a standby ends the session of a transaction that has stopped them. Release 0.2.0 sends none,
- * so only transactions that announce heartbeats, by holding a second lock, are ended.
+ * and a standby ends the session of a transaction that has stopped them. Only transactions that
+ * announce heartbeats, by holding a second lock, are ended.
  */
 import { systemClock } from '../../lib/clock.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';

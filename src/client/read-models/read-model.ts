@@ -172,16 +172,14 @@ export class ReadModel {
     if (needsOwnVersion) this.#refuseOutdated(saved);
     const { position, until } = this.#lacking;
     if ((saved.position ?? -1) < position && position <= wanted && clock.monotonicMillis() < until) return -1;
-    const isStoreEmpty = saved.position === null && (await this.#last(signal)) === undefined;
     // The checkpoint moves past events that do not match only from time to time.
     const read = this.#readNext(saved, signal);
     const lacks = (await read.toArray())[0]?.position ?? Infinity;
     this.#lacking = { position: lacks, until: clock.monotonicMillis() + RECHECK_MILLIS };
     if (lacks !== Infinity) return lacks;
-    if (read.examinedPosition !== null) return read.examinedPosition + 1;
-    // Neither an empty store nor a server before 0.4.0 tells its end.
-    // Programs pass 0 when they have appended nothing, so that position does not wait.
-    return isStoreEmpty ? 1 : Infinity;
+    // An empty store tells no position. Programs pass 0 when they have appended nothing, so that
+    // position does not wait.
+    return (read.examinedPosition ?? 0) + 1;
   }
 
   async #checkpointUnlessAway(signal: AbortSignal): Promise<Checkpoint | null> {

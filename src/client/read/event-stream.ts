@@ -15,7 +15,6 @@ import { requestedPause } from '../connection/retries.ts';
 import { ReadTimer } from './read-limits.ts';
 import type { ReadLimits } from './read-limits.ts';
 import { pause } from '../connection/pause.ts';
-import { explainOldServer } from './search.ts';
 import type { SearchProgress } from './search.ts';
 
 /** Progress of a read. */
@@ -68,7 +67,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
 
   /**
    * The store that the events belong to. Pass it to an append that expects one of their revisions.
-   * It is null before the first event, and with a server before 0.3.0.
+   * It is null before the first event.
    */
   get store(): StoreIdentity | null {
     return this.#store;
@@ -76,7 +75,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
 
   /**
    * After a read with `reportPosition` has ended: the position up to which it has returned every
-   * match. It is null in an empty store. With a server before 0.4.0, it is that of the last event.
+   * match. It is null in an empty store.
    */
   get examinedPosition(): number | null {
     return this.#examined;
@@ -137,7 +136,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
         } catch (error) {
           const millis = Math.max(requestedPause(error), backoff.next());
           if (this.#isReporting || !this.#caller.mayTryAgain(error) || !time.allowsRetry(error as Error, millis))
-            throw explainOldServer(error);
+            throw error;
           await pause(settings.clock, millis, signal);
         }
       }

@@ -151,7 +151,7 @@ function isOftenShort(options: AllReadOptions): boolean {
 function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequestBuilder {
   return (progress) => {
     checkReadOptions(options);
-    // Earlier releases have ignored the other kinds of filter here, so those stay accepted.
+    // Programs may pass the other kinds of filter here, which are ignored.
     if ((options as ReadAllOptions).filter?.kind === 'search')
       throw invalid('filter', 'is not an option of readStream', 'readAll, with the stream in filter.stream');
     const first = asNumber(options.from ?? undefined);

@@ -29,7 +29,7 @@ export interface MetadataMatch {
 
 /**
  * A query as applications write it: an item may leave out its types or its tags. Only conditions,
- * reads and command handlers accept `data` and `metadata`, and servers before 0.7.0 refuse them.
+ * reads and command handlers accept `data` and `metadata`.
  */
 export interface QueryInput {
   readonly items: readonly (Partial<Pick<QueryItem, 'types' | 'tags'>> & {

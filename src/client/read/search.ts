@@ -13,7 +13,7 @@ import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { queryMessage } from '../../wire/filter.ts';
 import type { MetadataValue, SearchCondition } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { checkBoolean, checkKeys, checkText, checkWord, invalid } from '../arguments.ts';
-import { DeadlineExceededError, InvalidArgumentError } from '../errors.ts';
+import { DeadlineExceededError } from '../errors.ts';
 import { checkField, checkQuery, oneOrMore, timeMessage, valueText } from './request-fields.ts';
 import type { MetadataMatch, QueryInput, ReadTime } from './request-fields.ts';
 
@@ -55,7 +55,7 @@ export interface Search {
   readonly data?: MetadataMatch | readonly MetadataMatch[] | undefined;
   /** The metadata has this value, or all of these. */
   readonly metadata?: MetadataMatch | readonly MetadataMatch[] | undefined;
-  /** The event meets this condition, or all of these. A server before 0.5.0 refuses it. */
+  /** The event meets this condition, or all of these. */
   readonly where?: FieldCondition | readonly FieldCondition[] | undefined;
   /**
    * This text, or each of these, is part of the data, metadata, stream id, type or a tag, or is the
@@ -137,27 +137,6 @@ export function suggestIndex(error: unknown, query: () => Query): unknown {
   if (field !== undefined && key !== undefined)
     error.message += `. If the field has no index, an administrator can run: ${createIndexCommand(field.source, key)}`;
   return error;
-}
-
-/** Explains how an older server refuses a search or a field. Returns any other error unchanged. */
-export function explainOldServer(error: unknown): unknown {
-  if (!(error instanceof InvalidArgumentError)) return error;
-  const [, item] =
-    /^(\S+\.items\[\d+\]): matches everything; allowed: at least one type or tag/u.exec(error.message) ?? [];
-  if (item !== undefined) {
-    return invalid(item, 'names a field, which this server does not know', 'servers from 0.7.0 on', error);
-  }
-  // This client never sends a filter without a field, so the server has dropped an unknown one.
-  if (/^(all\.)?filter\.search\.conditions\[\d+\]: has no field/u.test(error.message)) {
-    return invalid(
-      'filter',
-      'has a condition that this server does not know',
-      'a server from 0.4.0 on for data and correlationId, and from 0.5.0 on for where',
-      error,
-    );
-  }
-  if (!/^(all\.)?filter: (has no field|says nothing)/u.test(error.message)) return error;
-  return invalid('filter', 'is a search, which this server does not know', 'a server from 0.3.0 on', error);
 }
 
 function queryOf({ query, types, tags }: Search): QueryInput | undefined {

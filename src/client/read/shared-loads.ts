@@ -1,7 +1,7 @@
 /**
  * Lets short reads in quick succession share a LoadUnordered call, which costs a fraction of a call
  * for each. A read that gets no outcome of its own here is handed back, and makes its own call: it
- * is long, the server is older or silent, or the shared call broke. So its caller sees no
+ * is long, the server is silent, or the shared call broke. So its caller sees no
  * difference, and slow reads hold up no others. An idle shared call ends, because it would keep the
  * process alive.
  */

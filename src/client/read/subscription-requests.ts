@@ -51,7 +51,7 @@ export type SubscriptionMessage =
       readonly store: StoreIdentity | null;
       /** The first position that the server examines; null when it does not send it. */
       readonly nextPosition: number | null;
-      /** Set if the server honours `includeRemovals`, which it does from 0.3.0 on. */
+      /** Set if the subscription has `includeRemovals`. */
       readonly includesRemovals?: true;
     }
   /** One or more events, in order. */

@@ -15,7 +15,6 @@ import { pause } from '../connection/pause.ts';
 import { checkStore } from './read-requests.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 import { requestedPause } from '../connection/retries.ts';
-import { explainOldServer } from './search.ts';
 import { decodeSubscriptionMessage, encodeSubscribe } from './subscription-requests.ts';
 import type { SubscriptionMessage, SubscriptionTarget } from './subscription-requests.ts';
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
@@ -125,7 +124,7 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
           if (message.kind !== 'confirmed') failures = 1;
         }
       } catch (error) {
-        if (!this.#caller.mayTryAgain(error)) throw explainOldServer(error);
+        if (!this.#caller.mayTryAgain(error)) throw error;
         failure = error;
       }
       if (failure instanceof OverloadedError && failures >= WARNING_ATTEMPTS) {

@@ -4,7 +4,6 @@
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { checkKeys } from '../arguments.ts';
 import type { RpcCaller } from '../connection/caller.ts';
-import { GraveyarError } from '../errors.ts';
 import { EventStream } from './event-stream.ts';
 import { allRead } from './read-requests.ts';
 import type { ReadAllOptions } from './read-requests.ts';
@@ -35,9 +34,7 @@ export async function countEvents(caller: RpcCaller, options: SummaryOptions, wa
     count += progress.count ?? 0;
     return options.onProgress?.({ ...progress, count });
   };
-  await open(caller, EventStoreService.countEvents.path, { ...options, onProgress }, warn)
-    .toArray()
-    .catch(explain);
+  await open(caller, EventStoreService.countEvents.path, { ...options, onProgress }, warn).toArray();
   return count;
 }
 
@@ -50,14 +47,10 @@ export async function* listEventTypes(
   checkKeys(options, OPTIONS, 'options');
   // The server repeats types when a read resumes, and when there are very many.
   const seen = new Set<string>();
-  try {
-    for await (const event of open(caller, EventStoreService.listEventTypes.path, options, warn)) {
-      if (seen.has(event.type)) continue;
-      seen.add(event.type);
-      yield event;
-    }
-  } catch (error) {
-    explain(error);
+  for await (const event of open(caller, EventStoreService.listEventTypes.path, options, warn)) {
+    if (seen.has(event.type)) continue;
+    seen.add(event.type);
+    yield event;
   }
 }
 
@@ -65,9 +58,4 @@ export async function* listEventTypes(
 function open(caller: RpcCaller, path: string, options: SummaryOptions, warn: Warn): EventStream {
   const read = allRead({ ...options, direction: 'backwards' }, warn);
   return new EventStream(caller, { ...read, path, tag: () => null }, options);
-}
-
-function explain(cause: unknown): never {
-  if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
-  throw new GraveyarError('UNIMPLEMENTED', 'counts and event types need a server from 0.5.0 on', false, { cause });
 }

@@ -2,7 +2,6 @@
  * Answers ListClients. The member asks the others with its caller's credentials, so that the page,
  * and a command behind a single forwarded port, see all of them.
  */
-import { status as Code } from '@grpc/grpc-js';
 import { worstFirst } from '../../domain/connected-client.ts';
 import type { ClientList } from '../../domain/connected-client.ts';
 import { errorMessage } from '../../lib/error-message.ts';
@@ -10,7 +9,6 @@ import type { ClusterStatus } from '../../ports/cluster-admin.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { ClusterService, ListClientsResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { CallContext } from '../calls/call-context.ts';
-import { isServiceError } from '../calls/forwarder.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
 
 /** A member that gives no answer is named in a warning. */
@@ -27,9 +25,7 @@ export async function listClients(
       const answer = await forwarder.ask(clientAddress, ClusterService.listClients.path, call, signal);
       return ListClientsResponse.decode(answer);
     } catch (error) {
-      const isOld = isServiceError(error) && error.code === Code.UNIMPLEMENTED;
-      const reason = isOld ? 'it is older than 0.7.0' : errorMessage(error);
-      return { clients: [], warnings: [`the clients of member ${name} are missing: ${reason}`] };
+      return { clients: [], warnings: [`the clients of member ${name} are missing: ${errorMessage(error)}`] };
     }
   });
   const lists = [own, ...(await Promise.all(asking))];

@@ -15,7 +15,6 @@ import { noCallObserver } from '../../../src/telemetry/call-observer.ts';
 import { EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import type { AppendEventResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { eventually } from '../../support/eventually.ts';
-import { server } from '../../support/grpc/elected-servers.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { holdingPipeline, resultAt } from '../../support/pipeline/scripted-pipeline.ts';
@@ -170,9 +169,9 @@ describe('transactions that are made together', () => {
   });
 });
 
-describe('with a server of an earlier version', () => {
+describe('behind a proxy that routes only unary appends', () => {
   /** A server that knows only AppendEvent. */
-  async function older(): Promise<{ readonly address: string; readonly appended: () => number }> {
+  async function unaryOnly(): Promise<{ readonly address: string; readonly appended: () => number }> {
     const running = new Server();
     let appended = 0;
     running.addService(
@@ -194,26 +193,10 @@ describe('with a server of an earlier version', () => {
   }
 
   it('appends are unary calls', async () => {
-    const { address, appended } = await older();
+    const { address, appended } = await unaryOnly();
     const client = new GraveyarClient(address, { discover: false });
     onTestFinished(() => client.close());
     await Promise.all(streams(20).map((stream) => client.append(stream, [event])));
     expect(appended()).toBe(20);
-  });
-
-  it('appends are unary calls too when a follower of this version forwards them', async () => {
-    const { address, appended } = await older();
-    const follower = await server();
-    follower.hint = { leaderId: 1, endpoint: address, self: false };
-    const raw = follower.raw();
-    const path = EventStoreService.appendUnordered.path;
-    const same = (bytes: Buffer): Buffer => bytes;
-    const call = raw.client.makeBidiStreamRequest(path, same, same);
-    const code = await new Promise((resolve) => {
-      call.on('error', (error: Error & { code?: number }) => resolve(error.code));
-      call.on('data', () => undefined);
-    });
-    expect(code).toBe(12);
-    expect(appended()).toBe(0);
   });
 });

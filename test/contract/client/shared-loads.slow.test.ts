@@ -214,7 +214,7 @@ describe('LoadUnordered', () => {
 });
 
 describe.each([
-  ['a server of an earlier version', false],
+  ['a proxy that does not route shared loads', false],
   ['a proxy that forwards nothing of an open call', true],
 ])('with %s', (_name, hangs) => {
   it('reads are calls of their own, and try again to share later', async () => {

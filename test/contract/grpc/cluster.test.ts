@@ -87,11 +87,8 @@ async function leaderOf(
 }
 
 describe('the status of a quarantined member', () => {
-  it.each([
-    ['set-back', 'set-back'],
-    // Members of earlier versions do not send the field.
-    ['', 'unknown'],
-  ])('has the kind: %j reads as %j', async (kind, quarantineKind) => {
+  it('has the kind', async () => {
+    const kind = 'set-back';
     const numbers = { term: 1, lastIndex: 1, commitIndex: 1, appliedIndex: 1, appliedEnd: 0 };
     const unset = { lineage: null, leaderId: null, newestEventAt: null };
     const quarantine = { kind, finding: 'a page' };
@@ -99,7 +96,10 @@ describe('the status of a quarantined member', () => {
     const admin = { status: () => ({ ...shown, quarantine, members: [seven] }) } as unknown as ClusterAdmin;
     const service = await startService({ cluster: { admin, forwardTls: null } });
     onTestFinished(() => service.stop());
-    expect(await service.client().cluster.status()).toMatchObject({ quarantineKind, quarantine: `${kind}: a page` });
+    expect(await service.client().cluster.status()).toMatchObject({
+      quarantineKind: kind,
+      quarantine: `${kind}: a page`,
+    });
   });
 });
 

@@ -16,7 +16,6 @@ import { EventState } from '../../../src/storage/state/event-state.ts';
 import { taskFailures } from '../../../src/telemetry/keep-trying.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { Renumbering } from '../../../src/transfer/restore/renumbering.ts';
-import { startService } from '../../support/grpc/grpc-service.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
@@ -180,16 +179,6 @@ it("runs with its owner's current rights", async () => {
   expect((await admin.serverProjections.get('shop-p')).warnings).toEqual([
     expect.stringContaining('out of its source'),
   ]);
-});
-
-it('names the release that a server without projections lacks', async () => {
-  await using scene = await Scene.open();
-  const service = await startService({ pipeline: scene.pipeline });
-  scene.defer(service.stop);
-  const projections = service.client().serverProjections;
-  const refusal = { code: 'UNIMPLEMENTED', message: 'server projections need 0.3.0 or later on all members' };
-  await expect(projections.create('p', 'fromAll()')).rejects.toMatchObject(refusal);
-  await expect(projections.list()).rejects.toMatchObject(refusal);
 });
 
 it('says that a leader has no memory for its script, and can still be deleted', async () => {

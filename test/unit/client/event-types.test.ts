@@ -17,7 +17,7 @@ it('accepts data and metadata that are declared with interface, at any depth', (
   expect(sent.map(String)).toEqual(['{"cents":5}', '{"cents":5}', '{"money":{"cents":5}}', '[{"cents":5}]']);
 });
 
-it('accepts a mocked result of a command that has only the members of release 0.2.0', () => {
+it('accepts a mocked result of a command that lacks the optional members', () => {
   const mocked = { state: 1, events: [], position: null, duplicate: false };
   expectTypeOf(mocked).toExtend<CommandResult<number, { type: 'paid' }>>();
   expectTypeOf(mocked).toExtend<Awaited<ReturnType<CommandHandler<number, Money, { type: 'paid' }>['handle']>>>();

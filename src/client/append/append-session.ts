@@ -8,8 +8,7 @@
  */
 import type { AppendResult } from '../../domain/append.ts';
 import { decodeAnswers } from '../../wire/lists/append-answers.ts';
-import type { ReceivedAnswers } from '../../wire/lists/append-answers.ts';
-import { encodeSingleAppend, messagesOf } from '../../wire/lists/requests.ts';
+import { messagesOf } from '../../wire/lists/requests.ts';
 import type { ListedRequest } from '../../wire/lists/requests.ts';
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import type { SessionAnswer } from '../../wire/gen/graveyar/v1/event_store.ts';
@@ -78,8 +77,6 @@ export class AppendSession {
   readonly #store: SessionOptions['store'];
   #call: DuplexCall | null = null;
   #waiting = false;
-  /** Whether the server of this call accepts lists. Its first answer tells. */
-  #usesLists = false;
   /** The last call ended with a redirect to the leader, and no append has succeeded since. */
   #redirected = false;
   #closed = false;
@@ -180,9 +177,7 @@ export class AppendSession {
       if (this.#queue.size > 0) void this.#open();
       return;
     }
-    const appends = this.#queue.take();
-    if (this.#usesLists) for (const message of messagesOf(appends)) this.#call.write(message);
-    else for (const append of appends) this.#call.write(encodeSingleAppend(append));
+    for (const message of messagesOf(this.#queue.take())) this.#call.write(message);
   }
 
   /** Opens a call, then sends the queue. Never rejects. */
@@ -192,7 +187,6 @@ export class AppendSession {
       const opened = await this.#caller.duplex(EventStoreService.appendSession.path);
       this.#listen(opened);
       this.#call = opened.call;
-      this.#usesLists = false;
       this.#heardAt = this.#now();
       this.#waiting = false;
     } catch (error) {
@@ -223,15 +217,14 @@ export class AppendSession {
 
   #answered(call: DuplexCall, failed: (error: unknown) => Error, message: Buffer): void {
     this.#heardAt = this.#now();
-    let received: ReceivedAnswers;
+    let answers: SessionAnswer[];
     try {
-      received = decodeAnswers(message);
+      answers = decodeAnswers(message);
     } catch (error) {
       this.#giveUp(call, 'the server sent an invalid answer', { cause: error });
       return;
     }
-    this.#usesLists = received.acceptsLists;
-    for (const answer of received.answers) {
+    for (const answer of answers) {
       this.#settle(call, failed, answer);
       // The answer has ended the call.
       if (call !== this.#call) return;

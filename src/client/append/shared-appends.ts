@@ -38,7 +38,7 @@ export type Written = AppendResult | AppendTransactionResponse;
 const APPENDS: SharedMethod<Written> = {
   path: EventStoreService.appendUnordered.path,
   read: (message) =>
-    decodeAnswers(message).answers.map(({ correlationId, result }) => ({
+    decodeAnswers(message).map(({ correlationId, result }) => ({
       correlationId,
       result: result?.$case === 'transaction' ? { $case: 'success', success: result.transaction } : result,
     })),

@@ -3,27 +3,13 @@
  * because these messages carry most of what a busy store does, and the generated code converts each
  * number through bigint and text. Knows the field numbers of
  * AppendSessionResponse (event_store.proto); a test compares the results with the generated code. A
- * client sends lists only after an answer with `accepts_lists`, and a server only to a client that
- * has sent one. So all versions work together, even through a follower, which relays messages but
- * might drop a header.
+ * server sends lists only to a client that has sent one. The SDK sends nothing but lists.
  */
 import type { AppendResult } from '../../domain/append.ts';
 import { fieldLength, writeNumber } from '../../lib/protobuf/write-fields.ts';
 import { writeVarint } from '../../lib/varint.ts';
-import {
-  AppendFailure,
-  AppendSessionResponse,
-  AppendTransactionResponse,
-  SessionAnswer,
-} from '../gen/graveyar/v1/event_store.ts';
+import { AppendFailure, AppendTransactionResponse, SessionAnswer } from '../gen/graveyar/v1/event_store.ts';
 import { RequestReader, skip } from '../request-reader.ts';
-
-/** The answers in one message of the server. */
-export interface ReceivedAnswers {
-  readonly answers: readonly SessionAnswer[];
-  /** Whether the server accepts lists in this call. */
-  readonly acceptsLists: boolean;
-}
 
 /** Tag bytes: field number << 3 | wire type. */
 const ANSWERS = 0x22;
@@ -83,12 +69,8 @@ function writeSuccess(target: Buffer, start: number, correlationId: number, resu
   return at;
 }
 
-/** The answers of an AppendSessionResponse message. Throws when it is invalid. */
-export function decodeAnswers(message: Buffer): ReceivedAnswers {
-  if (message[0] !== ANSWERS) {
-    const { answers, acceptsLists, ...single } = AppendSessionResponse.decode(message);
-    return { answers: answers.length > 0 ? answers : [single], acceptsLists };
-  }
+/** The list of answers in an AppendSessionResponse message. Throws when it is invalid. */
+export function decodeAnswers(message: Buffer): SessionAnswer[] {
   const reader = new RequestReader(message);
   const answers: SessionAnswer[] = [];
   while (reader.pos < reader.len) {
@@ -96,7 +78,7 @@ export function decodeAnswers(message: Buffer): ReceivedAnswers {
     if (tag === ANSWERS) answers.push(readAnswer(reader, reader.nestedEnd(reader.len)));
     else skip(reader, tag);
   }
-  return { answers, acceptsLists: true };
+  return answers;
 }
 
 function readAnswer(reader: RequestReader, end: number): SessionAnswer {

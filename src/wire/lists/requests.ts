@@ -51,14 +51,6 @@ export function encodeList(items: readonly ListedRequest[], listTag: number = LI
   return target;
 }
 
-/** The AppendSessionRequest message with one append, as servers without lists need it. */
-export function encodeSingleAppend(append: ListedRequest): Buffer {
-  const target = Buffer.allocUnsafe(itemLength(append));
-  writeItem(target, 0, append);
-  return target;
-}
-
-/** An append in a list has the same fields as a message with one append. */
 function writeItem(target: Buffer, start: number, { correlationId, request, tag }: ListedRequest): number {
   const at = writeHead(target, start, LIST.correlationId, correlationId);
   return writeField(target, at, tag ?? LIST.request, request);

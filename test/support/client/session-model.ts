@@ -29,9 +29,9 @@ export class SessionModel {
     return this.#calls.length;
   }
 
-  /** Opens a call of a random server, which may be too old for lists if sessions are ordered. */
+  /** Opens a call. */
   open(): ModelCall {
-    const call = new ModelCall(!this.#isOrdered || this.#random.chance(0.7));
+    const call = new ModelCall();
     this.#calls.push(call);
     return call;
   }
@@ -81,22 +81,11 @@ export class ModelCall extends EventEmitter {
   readonly received: SessionAppend[] = [];
   isOpen = true;
   isClosing = false;
-  readonly #acceptsLists: boolean;
-  #usesLists = false;
   readonly #answers: SessionAnswer[] = [];
-
-  constructor(acceptsLists: boolean) {
-    super();
-    this.#acceptsLists = acceptsLists;
-  }
 
   write(message: Buffer): void {
     if (!this.isOpen || this.isClosing) return;
-    const { correlationId, append, appends } = AppendSessionRequest.decode(message);
-    if (append !== undefined) this.received.push({ correlationId, append });
-    if (!this.#acceptsLists) return;
-    this.#usesLists ||= appends.length > 0;
-    this.received.push(...appends);
+    this.received.push(...AppendSessionRequest.decode(message).appends);
   }
 
   end(): void {
@@ -120,12 +109,9 @@ export class ModelCall extends EventEmitter {
 
   answerSome(count: number): void {
     const answers = this.#answers.splice(0, count);
-    if (this.#usesLists && answers.length > 0) this.#send({ correlationId: 0, result: undefined, answers });
-    if (!this.#usesLists) {
-      for (const { correlationId, result } of answers) {
-        if (result?.$case !== 'transaction') this.#send({ correlationId, result, answers: [] });
-      }
-    }
+    const response = { correlationId: 0, result: undefined, answers, acceptsLists: false };
+    if (this.isOpen && answers.length > 0)
+      this.emit('data', Buffer.from(AppendSessionResponse.encode(response).finish()));
     if (this.isClosing && this.#answers.length === 0) this.break();
   }
 
@@ -135,11 +121,5 @@ export class ModelCall extends EventEmitter {
     this.isOpen = false;
     const status = { code: Code.UNAVAILABLE, details: LOST, metadata: new Metadata() };
     this.emit('error', Object.assign(new Error(LOST), status));
-  }
-
-  #send(response: Omit<AppendSessionResponse, 'acceptsLists'>): void {
-    const acceptsLists = this.#acceptsLists && !this.#usesLists;
-    if (this.isOpen)
-      this.emit('data', Buffer.from(AppendSessionResponse.encode({ ...response, acceptsLists }).finish()));
   }
 }

@@ -70,7 +70,7 @@ function clientOf(model: SessionModel): Client {
     call.on('error', settle);
     call.on('data', (message: Buffer) => {
       call.end();
-      const result = decodeAnswers(message).answers[0]?.result;
+      const result = decodeAnswers(message)[0]?.result;
       if (result?.$case === 'success') {
         settle(null, Buffer.from(AppendEventResponse.encode(result.success).finish()));
       } else if (result?.$case === 'failure') {

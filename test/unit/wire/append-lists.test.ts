@@ -58,20 +58,7 @@ describe('the lists of a session', () => {
       fc.property(fc.array(answer, { minLength: 1 }), (answers) => {
         const bytes = encodeAnswers(answers);
         expect(plain(AppendSessionResponse.decode(bytes).answers)).toEqual(plain(answers));
-        const decoded = decodeAnswers(bytes);
-        expect(decoded.acceptsLists).toBe(true);
-        expect(plain(decoded.answers)).toEqual(plain(answers));
-      }),
-    );
-  });
-
-  it('are told apart from a single answer, of servers with and without lists', async () => {
-    await fc.assert(
-      fc.property(singleAnswer, fc.boolean(), (single, acceptsLists) => {
-        const bytes = AppendSessionResponse.encode({ ...single, answers: [], acceptsLists }).finish();
-        const decoded = decodeAnswers(Buffer.from(bytes));
-        expect(decoded.acceptsLists).toBe(acceptsLists);
-        expect(plain(decoded.answers)).toEqual(plain([single]));
+        expect(plain(decodeAnswers(bytes))).toEqual(plain(answers));
       }),
     );
   });
@@ -81,7 +68,7 @@ describe('the lists of a session', () => {
     const one = { correlationId: 5, result: { $case: 'success', success: result } } as const;
     const bytes = encodeAnswers([one, one]);
     const later = Buffer.from([0xc2, 0x3e, 0x02, 0x68, 0x69, 0xc8, 0x3e, 0x05]);
-    expect(decodeAnswers(Buffer.concat([bytes, later])).answers).toEqual([one, one]);
+    expect(decodeAnswers(Buffer.concat([bytes, later]))).toEqual([one, one]);
     const half = bytes.length / 2;
     for (let length = 1; length < bytes.length; length++) {
       if (length === half) continue;

@@ -6,7 +6,8 @@ import type { RpcCaller, OpenedCall } from '../../../../src/client/connection/ca
 import { DeadlineExceededError } from '../../../../src/client/index.ts';
 import { Traces } from '../../../../src/client/traces/traces.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
-import { AppendSessionRequest, AppendSessionResponse } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { AppendSessionRequest } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { encodeAnswers } from '../../../../src/wire/lists/append-answers.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 class FakeCall extends EventEmitter {
@@ -19,8 +20,7 @@ class FakeCall extends EventEmitter {
   }
 
   write(message: Uint8Array): void {
-    const { correlationId, append, appends } = AppendSessionRequest.decode(message);
-    this.messages.push(append === undefined ? appends.map((each) => each.correlationId) : [correlationId]);
+    this.messages.push(AppendSessionRequest.decode(message).appends.map((each) => each.correlationId));
   }
 
   cancel(): void {
@@ -31,15 +31,9 @@ class FakeCall extends EventEmitter {
     this.emit('end');
   }
 
-  answer(correlationId: number, acceptsLists = false): void {
+  answer(correlationId: number): void {
     const success = { firstRevision: 0, lastRevision: 0, firstPosition: 0, lastPosition: 0, duplicate: false };
-    const response = AppendSessionResponse.encode({
-      correlationId,
-      result: { $case: 'success', success },
-      answers: [],
-      acceptsLists,
-    });
-    this.emit('data', Buffer.from(response.finish()));
+    this.emit('data', encodeAnswers([{ correlationId, result: { $case: 'success', success } }]));
   }
 }
 
@@ -92,23 +86,23 @@ describe('a session whose call gets no answer', () => {
 });
 
 describe('the messages of a session', () => {
-  it('have one append each until the server accepts lists, then all that is ready', async () => {
+  it('have all appends that are ready, up to the limit of a list', async () => {
     const { calls, append } = sessionOf(1_000);
     const first = [append(), append()];
     await yieldToEventLoop();
-    calls[0]?.answer(1, true);
+    calls[0]?.answer(1);
     await first[0];
     for (let n = 0; n < 300; n++) void append();
     await yieldToEventLoop();
-    expect(calls[0]?.messages.map(({ length }) => length)).toEqual([1, 1, 256, 44]);
+    expect(calls[0]?.messages.map(({ length }) => length)).toEqual([2, 256, 44]);
     expect(calls[0]?.ids).toEqual(Array.from({ length: 302 }, (_, at) => at + 1));
   });
 
-  it('have one append each again when the next server does not accept lists', async () => {
+  it('repeat the unanswered appends in one list on the next call', async () => {
     const { clock, calls, append } = sessionOf(1_000);
     void append();
     await yieldToEventLoop();
-    calls[0]?.answer(1, true);
+    calls[0]?.answer(1);
     for (let n = 0; n < 3; n++) void append();
     await yieldToEventLoop();
     calls[0]?.emit('error', new Error('lost'));
@@ -120,7 +114,7 @@ describe('the messages of a session', () => {
     await yieldToEventLoop();
     expect(calls.map(({ messages }) => messages)).toEqual([
       [[1], [2, 3, 4]],
-      [[2], [3], [4], [5]],
+      [[2, 3, 4], [5]],
     ]);
   });
 });

@@ -33,7 +33,7 @@ function start(): Started {
     written,
     shared: new SharedCall(call as unknown as ClientDuplexStream<Buffer, Buffer>, clock, {
       path: '',
-      read: (message) => decodeAnswers(message).answers as readonly ListedAnswer<AppendEventResponse>[],
+      read: (message) => decodeAnswers(message) as readonly ListedAnswer<AppendEventResponse>[],
     }),
     answer: (correlationId) => {
       const result = { $case: 'success', success: resultAt(0) } as const;

@@ -175,19 +175,7 @@ export class GroupsClient {
    * Parked events, in the order in which they were parked. Fetches the next page when it is needed.
    */
   async *parked(group: string, options: CallOptions & ParkedFilter = {}): AsyncGenerator<ParkedEvent, void, undefined> {
-    if (parkedFilterOf(options) !== undefined) {
-      for await (const { events } of this.#searchParked(group, options, false)) yield* events.map(parkedEventOf);
-      return;
-    }
-    const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
-    let after: number | undefined;
-    for (let more = true; more;) {
-      const request = { group: checkText(group, 'group'), pageSize: 0, after };
-      const page = await this.#caller.call(SERVICE.listParked, request, { ...options, ...left() }, 'append');
-      yield* page.events.map(parkedEventOf);
-      after = page.events.at(-1)?.id;
-      ({ more } = page);
-    }
+    for await (const { events } of this.#searchParked(group, options, false)) yield* events.map(parkedEventOf);
   }
 
   /** Counts the parked events by their reasons. The most frequent reason is first. */
@@ -212,7 +200,7 @@ export class GroupsClient {
   }
 
   /**
-   * Replays or discards. It uses the methods that every release has, unless they lack an option.
+   * Replays or discards, and resolves to both numbers.
    * @internal
    */
   async unpark(
@@ -225,17 +213,13 @@ export class GroupsClient {
     // The server cannot tell an empty list from a missing one, and would select all.
     if (selection.ids?.length === 0) return { replayed: 0, discarded: 0 };
     const request = { ...selected, group: checkText(group, 'group'), discard };
-    if (request.filter !== undefined || request.releaseHeld === true) {
-      return this.#caller.call(
-        SERVICE.unpark,
-        request,
-        discard ? { ...options, onDoubt: giveUpDiscard } : options,
-        'append',
-      );
-    }
-    const method = discard ? SERVICE.discardParked : SERVICE.replayParked;
-    const { count } = await this.#caller.call(method, request, options, 'append');
-    return discard ? { replayed: 0, discarded: count } : { replayed: count, discarded: 0 };
+    const isUnsafeToRepeat = discard && (request.filter !== undefined || request.releaseHeld === true);
+    return this.#caller.call(
+      SERVICE.unpark,
+      request,
+      isUnsafeToRepeat ? { ...options, onDoubt: giveUpDiscard } : options,
+      'append',
+    );
   }
 
   /**

@@ -190,14 +190,15 @@ function Settle({ group, parked, filter }: { group: Group; parked?: Parked; filt
   );
   const mayHold = group.settings.parkedPolicy === 'hold' && (parked ?? filter) !== undefined;
   const run = async (verb: 'replay' | 'discard', releaseHeld: boolean): Promise<string> => {
-    const body = parked === undefined ? {} : { selection: { ids: [parked.id] } };
+    const selection = parked && { ids: [parked.id] };
     const discard = verb === 'discard';
-    // Members of every release have the plain routes.
-    const [route, more] =
-      filter === undefined && !releaseHeld ? [verb, {}] : ['unpark', { filter, discard, releaseHeld }];
-    type Counts = Partial<Record<'count' | 'replayed' | 'discarded', number>>;
-    const counts = await send<Counts>('POST', `groups/-/parked/${route}`, { group: group.name }, { ...body, ...more });
-    const { count = 0, replayed = count, discarded = count } = counts;
+    const body = { selection, filter, discard, releaseHeld };
+    const { replayed, discarded } = await send<Record<'replayed' | 'discarded', number>>(
+      'POST',
+      'groups/-/parked/unpark',
+      { group: group.name },
+      body,
+    );
     if (!discard) return `Replayed ${counted(replayed, 'event')}`;
     return `Discarded ${counted(discarded, 'event')}${releaseHeld ? `, and released ${grouped(replayed)}` : ''}`;
   };

@@ -9,7 +9,6 @@
  * A member's *name* (`<cluster>-<number>`) identifies its instance: StatefulSet, pod and volume.
  * Its *id* identifies the data on the volume: an empty volume in the same instance has another id.
  */
-import type { ReportedError } from '../../src/domain/subcode.ts';
 import type { BootstrapSource } from '../api/bootstrap.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
 import type { SecurityMode } from '../api/security.ts';
@@ -317,7 +316,9 @@ export type Answer =
   | MemberAnswer;
 
 /** An action of the last plan that failed. Affects only messages and the order of steps. */
-export interface ObservedFailure extends ReportedError {
+export interface ObservedFailure {
+  readonly message: string;
+  readonly subcode?: string | undefined;
   /** The kind of the action. */
   readonly action: string;
   /** Null means that the action was not about a single member. */

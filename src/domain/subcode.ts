@@ -1,26 +1,19 @@
 /**
  * Subcodes name those causes of an error on which a program acts, so that it need not read the
  * message. They travel beside the code, to clients and to other members. Pure.
- *
- * Invariant: a message with a subcode keeps the words in {@link RELEASED_WORDS}, because releases
- * before 0.8.0 search for them.
  */
 
-/** Each subcode, with the words by which releases before 0.8.0 send and recognize its cause. */
-const RELEASED_WORDS = {
+export type Subcode =
   /** A change of a consumer group has ended its consumers. The member is sound. */
-  GROUP_CHANGED: /: connect again$/,
+  | 'GROUP_CHANGED'
   /** A connection to a member has failed at TLS, or because of a certificate. */
-  HANDSHAKE_FAILED: /TLS handshake|certificate/,
+  | 'HANDSHAKE_FAILED'
   /** The process that should be added to a cluster is a member of another one. */
-  OTHER_CLUSTER: /another cluster/,
+  | 'OTHER_CLUSTER'
   /** An imported event is older than the newest event of the store. */
-  TIME_BEFORE_NEWEST: /newest/,
+  | 'TIME_BEFORE_NEWEST'
   /** The server cannot use the key with which it seals the secrets of webhooks. */
-  WEBHOOK_KEY_UNUSABLE: /the server cannot use its/,
-} as const;
-
-export type Subcode = keyof typeof RELEASED_WORDS;
+  | 'WEBHOOK_KEY_UNUSABLE';
 
 /** Errors of any class can have a subcode, and their public fields stay as they are. */
 const subcodes = new WeakMap<Error, string>();
@@ -30,7 +23,7 @@ export function withSubcode<E extends Error>(error: E, subcode: Subcode): E {
   return withReceivedSubcode(error, subcode);
 }
 
-/** Like {@link withSubcode}. An older sender has no subcode, and a newer one may have others. */
+/** Like {@link withSubcode}. Most errors have no subcode, and a newer sender may have others. */
 export function withReceivedSubcode<E extends Error>(error: E, subcode: string | undefined): E {
   if (subcode !== undefined) subcodes.set(error, subcode);
   return error;
@@ -47,18 +40,7 @@ export function subcodeOf(error: unknown): string | undefined {
   return undefined;
 }
 
-/** Returns whether the error has this subcode or, if it has none, the released words for it. */
+/** Returns whether the error or its cause has this subcode. */
 export function hasSubcode(error: Error, wanted: Subcode): boolean {
-  return reportsSubcode({ message: error.message, subcode: subcodeOf(error) }, wanted);
-}
-
-/** An error as plain data, such as a part of a status. */
-export interface ReportedError {
-  readonly message: string;
-  readonly subcode?: string | undefined;
-}
-
-/** Like {@link hasSubcode}, for a reported error. */
-export function reportsSubcode({ message, subcode }: ReportedError, wanted: Subcode): boolean {
-  return subcode === undefined ? RELEASED_WORDS[wanted].test(message) : subcode === wanted;
+  return subcodeOf(error) === wanted;
 }

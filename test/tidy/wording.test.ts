@@ -20,7 +20,6 @@ const READERS = {
     'src/transfer/backup/targets/s3-requests.ts',
   ],
   'the words are those of an earlier release, which has no field for them': [
-    'src/domain/subcode.ts',
     'src/web/page/projections/editor.tsx',
   ],
   'the text is a name, and no sentence': ['operator/declared/user-reconciler.ts'],

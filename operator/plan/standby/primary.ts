@@ -5,7 +5,6 @@
  * Invariant: no other subreconciler sees these learners, so a lost standby holds up no repair or
  * update.
  */
-import { reportsSubcode } from '../../../src/domain/subcode.ts';
 import type { ClusterStatus } from '../../api/cluster-status.ts';
 import { memberNumber, podName, PORTS } from '../../resources/names.ts';
 import type { ConditionState, ConditionEntries } from '../action.ts';
@@ -53,8 +52,8 @@ export const reconcileStandby: Subreconciler = ({ observed, view }) => {
 };
 
 function addingAdvice(observed: Observed, failure: ObservedFailure): string {
-  if (reportsSubcode(failure, 'HANDSHAKE_FAILED')) return `If the sites have different CAs, ${trustAdvice(observed)}`;
-  return reportsSubcode(failure, 'OTHER_CLUSTER')
+  if (failure.subcode === 'HANDSHAKE_FAILED') return `If the sites have different CAs, ${trustAdvice(observed)}`;
+  return failure.subcode === 'OTHER_CLUSTER'
     ? "The standby may have the last copy of that cluster: to keep its events, promote it. To give them up, delete the standby's volume claim and then its pod"
     : 'Check that the standby runs, and that this site reaches it';
 }

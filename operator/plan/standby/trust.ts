@@ -5,7 +5,6 @@
  *
  * Invariant: an error only chooses a condition, never a step.
  */
-import { reportsSubcode } from '../../../src/domain/subcode.ts';
 import { secretNames } from '../../resources/security.ts';
 import type { ConditionState } from '../action.ts';
 import type { ConfiguredMember, Observed } from '../observed.ts';
@@ -23,9 +22,7 @@ export function trustAdvice({ resource, certificates }: Observed): string {
 
 /** Returns the condition Replicating if the handshake with one of these members fails, or null. */
 export function handshakeFailure(observed: Observed, others: readonly ConfiguredMember[]): ConditionState | null {
-  const failed = others.find(({ connectionError: message = '', connectionErrorSubcode: subcode }) =>
-    reportsSubcode({ message, subcode }, 'HANDSHAKE_FAILED'),
-  );
+  const failed = others.find(({ connectionErrorSubcode }) => connectionErrorSubcode === 'HANDSHAKE_FAILED');
   if (failed === undefined) return null;
   const message = `new connections to ${failed.name} at the other site fail: ${failed.connectionError ?? ''}. If the sites have different CAs, ${trustAdvice(observed)}`;
   return { status: 'False', reason: 'HandshakeFailed', message };

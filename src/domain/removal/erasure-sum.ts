@@ -50,16 +50,6 @@ export function selectsNothing({ events, streamIds, hasHiddenStreams, mayHaveEra
   return events === 0 && streamIds.length === 0 && !hasHiddenStreams && !mayHaveErasedMore;
 }
 
-/** A leader of 0.7.0 does not mark its summary. This sentence of it may be false for the sum. */
-const RELEASED_NO_MATCH =
-  'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
-
-/** The server sees only one attempt, so the sum makes its own summary. */
-function withoutSummary({ warnings, summaryWarnings }: ErasurePage): readonly string[] {
-  if (summaryWarnings !== undefined) return warnings.slice(summaryWarnings);
-  return warnings.filter((warning) => warning !== RELEASED_NO_MATCH);
-}
-
 export class ErasureSum {
   events = 0;
   hasHiddenStreams = false;
@@ -96,7 +86,8 @@ export class ErasureSum {
     if (page.appendedMeanwhile) this.#warnings.add(APPENDED_MEANWHILE);
     this.isUnscanned ||= page.progress !== undefined && page.near === undefined;
     if (this.isUnscanned) this.#warnings.add(NOT_SCANNED);
-    for (const warning of withoutSummary(page)) this.#warnings.add(warning);
+    // The server sees only one attempt, so the sum makes its own summary.
+    for (const warning of page.warnings.slice(page.summaryWarnings)) this.#warnings.add(warning);
     for (const [at, streamId] of page.streamIds.entries()) this.#addStream(streamId, page.shares?.[at]);
     return this;
   }

@@ -107,7 +107,6 @@ it('avoids a member for longer each time that it fails again', () => {
 
 it.each([
   ['its subcode', withSubcode(new UnavailableError('NOT_SERVING', 'other words'), 'GROUP_CHANGED'), 'a:1'],
-  ['released words', new UnavailableError('NOT_SERVING', 'consumer group "g" is being deleted: connect again'), 'a:1'],
   ['nothing', new UnavailableError('NOT_SERVING', 'other words'), 'b:1'],
 ])('a client keeps its member only after a change of a consumer group, which it knows by %s', (_, error, address) => {
   expect(afterFailure(endpointsOf('a:1', 'b:1'), error)).toBe(address);

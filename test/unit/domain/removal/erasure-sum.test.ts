@@ -4,12 +4,9 @@ import { LOST_ANSWER } from '../../../../src/domain/removal/erasure-advice.ts';
 import { ErasureSum } from '../../../../src/domain/removal/erasure-sum.ts';
 
 const EMPTY = { events: 0, streamIds: [], appendedMeanwhile: false };
-const OF_0_7 = 'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
 
-it.each([
-  ['in any words', { warnings: ['nothing fits', 'a limit'], summaryWarnings: 1 }],
-  ['in the words of 0.7.0', { warnings: [OF_0_7, 'a limit'] }],
-])('after a lost answer, it drops the claim that nothing matches %s', (_, said) => {
+it('after a lost answer, it drops the claim that nothing matches', () => {
+  const said = { warnings: ['nothing fits', 'a limit'], summaryWarnings: 1 };
   const sum = new ErasureSum();
   sum.onDoubt();
   expect(sum.add({ ...EMPTY, ...said }).warnings).toEqual([LOST_ANSWER, 'a limit']);

@@ -191,7 +191,8 @@ describe('the trust between the sites', () => {
   }
 
   function primary(error: string | undefined, observed: Partial<Observed> = {}): Scene {
-    return { members: [member(1, { answers: failing('foo-1', error) })], resource, observed };
+    const subcode = error === HANDSHAKE ? 'HANDSHAKE_FAILED' : undefined;
+    return { members: [member(1, { answers: failing('foo-1', error, subcode) })], resource, observed };
   }
 
   it.each([
@@ -206,7 +207,10 @@ describe('the trust between the sites', () => {
   });
 
   it.each([100, null])('is reported by a standby with the leader %s', (leaderId) => {
-    const scene = { ...following(standby({ ...failing('foo-0', HANDSHAKE), leaderId })), status: COMPLETE };
+    const scene = {
+      ...following(standby({ ...failing('foo-0', HANDSHAKE, 'HANDSHAKE_FAILED'), leaderId })),
+      status: COMPLETE,
+    };
     expect(told(scene, 'Degraded')).toMatch(/^True HandshakeFailed .*signature failure.* to the Secret foo-authority/);
   });
 
@@ -222,8 +226,6 @@ describe('the trust between the sites', () => {
   it.each<[string, string, string?]>([
     ['other words', 'copy tls.crt', 'HANDSHAKE_FAILED'],
     ['other words', 'to keep its events, promote it', 'OTHER_CLUSTER'],
-    [HANDSHAKE, 'copy tls.crt'],
-    ['foo-0 belongs to another cluster, old', 'to keep its events, promote it'],
     ['connection refused', 'Check that the standby runs'],
   ])('has a remedy for a standby that cannot be added: %s', (message, remedy, subcode) => {
     const lastFailures = [{ action: 'add-standby', member: FOLLOWS.host, message, subcode }];

@@ -44,9 +44,7 @@ const NEAR_ADVICE: Readonly<Record<string, string>> = {
 };
 
 /** Returns the new total. Begin with undefined, and add every part, even one without findings. */
-export function addFindings(total: SearchFindings | undefined, given?: SearchFindings): SearchFindings {
-  // The JSON of an older member lacks the newer lists.
-  const part = { ...NO_FINDINGS, ...given };
+export function addFindings(total: SearchFindings | undefined, part = NO_FINDINGS): SearchFindings {
   if (total === undefined) return part;
   const missing = total.missing.flatMap((field) => {
     const again = part.missing.find((other) => nameOf(other) === nameOf(field));

@@ -1,9 +1,8 @@
 /**
- * Tells the user of a slow search which index would help, and what a comparison skips. Pure.
+ * Tells the user of a slow search which index would help. Pure.
  *
  * Invariant: the advice has no positions, sizes or reasons, because any reader may get it.
  */
-import { isComparison } from '../../domain/query/field-condition.ts';
 import type { IndexStatus } from '../../domain/query/index-definition.ts';
 import { createIndexCommand } from '../../domain/query/key-warnings.ts';
 import { answers, lookupsOf, lookupsOfItem } from '../../domain/query/lookup.ts';
@@ -14,19 +13,8 @@ import { conditionOf, indexedFilter } from '../../domain/query/search.ts';
 import type { Search } from '../../domain/query/search.ts';
 import { defined } from '../../lib/assert.ts';
 
-/** Clients before 0.6.0 know no findings, so this sentence is their only warning. */
-const SKIPPED = 'A comparison skips values that are not written like 1234.5 or 2026-01-31T13:45Z.';
-
-/** Returns sentences for people, or undefined if there is nothing to say. */
-export function searchAdvice(search: Search, indexes: readonly IndexStatus[]): string | undefined {
-  const advice = indexAdvice(search, indexes);
-  if (!search.conditions.some((one) => one.kind === 'where' && isComparison(one.op))) return advice;
-  // The advice on an index comes last, because it may end with a command.
-  return advice === undefined ? SKIPPED : `${SKIPPED} ${advice}`;
-}
-
 /** Returns a sentence, or undefined if the search already has the best index that it can have. */
-function indexAdvice(search: Search, indexes: readonly IndexStatus[]): string | undefined {
+export function searchAdvice(search: Search, indexes: readonly IndexStatus[]): string | undefined {
   const all = lookupsOf(search);
   // An id or a value narrows a search much more than its category does.
   const ofValues = all.filter(({ source }) => source !== 'category');

@@ -110,7 +110,7 @@ it('does not call a field missing that an index, another condition or another pa
   const total = (other?: SearchFindings) => findingWarnings(addFindings(addFindings(undefined, other), without), true);
   expect(total((await page('?where=n=7&fromPosition=7')).findings)).toHaveLength(1);
   expect(total((await page('?where=n=7')).findings).join()).not.toContain('No searched event');
-  expect(total(), 'a page of an older member').toEqual([]);
+  expect(total(), 'a page without findings').toEqual([]);
 });
 
 it('notes nothing about events beyond its times, whatever the order of the conditions', () => {

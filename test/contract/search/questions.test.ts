@@ -99,9 +99,7 @@ it('takes the values of JavaScript, and refuses what would widen a search', asyn
 
 it('says that it scans, and why it may have found nothing', async () => {
   const { client, run, api, warnings } = await scene();
-  expect((await run('read', '--where', 'n>1')).stderr).toMatch(/skips values.*the search scans/);
-  expect((await run('read', '--where', 'has n')).stderr).not.toContain('skips values');
-  expect((await run('read', '--where', 'n>1', '--data', 'a=1')).stderr).toContain('skips values');
+  expect((await run('read', '--where', 'n>1')).stderr).toContain('the search scans');
   expect((await run('read', '--data', 'a, b=1')).stderr).toMatch(/no event matches; a comma separates/);
   const literal = await run('read', '--json', '--data', 'n>=1');
   expect(positionsIn(literal.stdout)).toEqual([3]);

@@ -1,6 +1,7 @@
 /**
  * `graveyar indexes`: lists and changes the indexes, and waits for their builds.
  */
+import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { CallOptions, IndexesClient } from '../client/index.ts';
 import { listArgument } from '../config/warnings/flag-warnings.ts';
@@ -14,7 +15,6 @@ import { progressBar } from './progress.ts';
 import { addServerFlags, withClient } from './server-address.ts';
 import type { ServerFlags } from './server-address.ts';
 import { StatusLine } from './status-line.ts';
-import { confirm } from './stream/confirm.ts';
 import { grouped, renderTable } from './table.ts';
 import { write, writeJson } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
@@ -25,7 +25,6 @@ interface Flags extends ServerFlags {
   readonly metadata?: readonly string[];
   readonly type?: readonly string[];
   readonly wait?: boolean;
-  readonly yes?: boolean;
   readonly json?: boolean;
 }
 
@@ -87,9 +86,8 @@ export function addIndexesCommand(program: Command, terminal: Terminal): void {
     add('on <name>', 'switch on a built-in index: category, event-id or correlation', (one) => switchTo(true, one)),
   ];
   for (const command of building) {
-    command
-      .option('--wait', 'wait until the index is built')
-      .option('--yes', 'do not ask before the first index in a CQL database');
+    // Scripts may pass --yes, although nothing is asked.
+    command.option('--wait', 'wait until the index is built').addOption(new Option('--yes').hideHelp());
   }
   add('off <name>', 'switch off a built-in index, and free its space', (one) => switchTo(false, one));
   add('drop <name>', 'drop an index of a field, and free its space', drop);
@@ -125,31 +123,17 @@ async function create(invocation: Invocation): Promise<void> {
   if (data.length + metadata.length !== 1) {
     throw new CommandFailure('an index has one path: give either --data or --metadata, once', EXIT.usage);
   }
-  await confirmFirstOnCql(invocation);
   await indexes.create(name, { data: data[0], metadata: metadata[0], types }, call);
   await write(terminal.stdout, `created: ${name}\n`);
 }
 
-async function switchTo(isOn: boolean, invocation: Invocation): Promise<void> {
-  const { indexes, name, terminal, call } = invocation;
-  if (isOn) await confirmFirstOnCql(invocation);
+async function switchTo(isOn: boolean, { indexes, name, terminal, call }: Invocation): Promise<void> {
   await indexes.switch(name, isOn, call);
   await write(terminal.stdout, `switched ${isOn ? 'on' : 'off'}: ${name}\n`);
 }
 
 async function drop({ indexes, name, terminal, call }: Invocation): Promise<void> {
   await write(terminal.stdout, (await indexes.drop(name, call)) ? `dropped: ${name}\n` : `there is no index ${name}\n`);
-}
-
-async function confirmFirstOnCql({ indexes, flags, terminal, call }: Invocation): Promise<void> {
-  if (flags.yes === true) return;
-  const found = await indexes.list(call);
-  if (!found.sharesDatabase || found.indexes.some(({ state }) => state !== 'off')) return;
-  await confirm(
-    'Once this keyspace has had an index, releases before 0.4.0 refuse it for good. Go on?',
-    flags,
-    terminal,
-  );
 }
 
 async function wait({ indexes, name, terminal, call }: Invocation): Promise<void> {

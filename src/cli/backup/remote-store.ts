@@ -106,7 +106,7 @@ export class RemoteStore {
         this.#currentAt = currentAt;
       }
     } catch (error) {
-      // During an upgrade, the given member may be one that has no such method.
+      // The given member may fail to read its records, and still know its store.
       if (!isTemporary(error)) throw error;
       const { clusterId, lineage } = await this.#given.cluster.status(options).catch(() => NO_IDENTITY);
       if (clusterId === null || lineage === undefined) return;
@@ -176,7 +176,7 @@ export class RemoteStore {
         failingSince ??= clock.monotonicMillis();
         failures += 1;
         const hasAskedAll = failures >= this.#clients.length;
-        if (hasAskedAll && clock.monotonicMillis() - failingSince >= timeoutMillis) throw explained(error);
+        if (hasAskedAll && clock.monotonicMillis() - failingSince >= timeoutMillis) throw error;
         this.#clients = [...this.#clients.slice(1), client];
         if (hasAskedAll) await delay(clock, backoff.next(), signal);
       }
@@ -186,14 +186,8 @@ export class RemoteStore {
 
 const NO_IDENTITY = { clusterId: null, lineage: undefined };
 /** Another member may succeed where one fails with these codes. */
-const OF_ONE_MEMBER = new Set(['UNIMPLEMENTED', 'DEADLINE_EXCEEDED', 'STORAGE_CORRUPT', 'STORAGE_IO']);
+const OF_ONE_MEMBER = new Set(['DEADLINE_EXCEEDED', 'STORAGE_CORRUPT', 'STORAGE_IO']);
 
 function isTemporary(error: unknown): boolean {
   return error instanceof GraveyarError && (error.retryable || OF_ONE_MEMBER.has(error.code));
-}
-
-function explained(error: unknown): unknown {
-  if (!(error instanceof GraveyarError) || error.code !== 'UNIMPLEMENTED') return error;
-  const message = 'the server is too old for backups: upgrade it, or stop it and back up its data directory';
-  return new GraveyarError(error.code, message, false, { cause: error });
 }

@@ -1,6 +1,6 @@
 /**
  * Combines the values of a repeated prefix or pattern flag. A request has only one filter, so the
- * values become one regular expression, which servers of all releases understand.
+ * values become one regular expression.
  *
  * Invariant: an event is selected exactly if one of the values alone would select it.
  */

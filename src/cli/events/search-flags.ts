@@ -1,7 +1,7 @@
 /**
  * The flags of commands that read events and do not store their filter. They can be combined.
  *
- * Invariant: flags of one kind that older servers know are not sent as a search.
+ * Invariant: flags that fit one plain filter are not sent as a search.
  */
 import type { Command } from 'commander';
 import type { FieldCondition, MetadataMatch, ReadFilter, Search } from '../../client/index.ts';

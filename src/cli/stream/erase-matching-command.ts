@@ -111,9 +111,8 @@ async function run(
       },
     })
     .finally(() => progress.finish());
-  const offer = scan ? ' by a leader of 0.7.0 or later' : ': add --scan';
   for (const warning of result.warnings.filter((one) => dryRun || one !== APPENDED_MEANWHILE)) {
-    stderr.write(`warning: ${printable(warning)}${warning === NOT_SCANNED ? offer : ''}\n`);
+    stderr.write(`warning: ${printable(warning)}${warning === NOT_SCANNED ? ': add --scan' : ''}\n`);
   }
   return result;
 }

@@ -117,18 +117,15 @@ it('drops and switches off while the disk is too full for events', async () => {
   expect(await run(address, 'indexes drop c')).toBe('there is no index c\n');
 });
 
-it('asks before the first index in a CQL database', async () => {
+it('builds indexes in a CQL database without a question, and accepts --yes', async () => {
   const { store, admin } = await openCqlNode(memoryTables(), { name: 'node-1', clientAddress: '' });
   await store.grant(new AbortController().signal);
   const pipeline = createPipeline(store);
   onTestFinished(() => pipeline.stop().then(() => store.close()));
   const indexes = new IndexCatalog(store, pipeline);
   const { address } = await serviceOfTest({ pipeline, indexes, cluster: { admin, forwardTls: null } });
-  for (const line of ['on category', 'create a --data a']) {
-    expect(await run(address, `indexes ${line}`)).toMatch(/refuse it for good.*nothing was done/);
-  }
-  expect(await run(address, 'indexes on category --yes --wait')).toMatch(/ready on .+: category/);
   expect(await run(address, 'indexes create a --data a')).toBe('created: a\n');
+  expect(await run(address, 'indexes on category --yes --wait')).toMatch(/ready on .+: category/);
 });
 
 it('waits for a build, unless it makes no progress', async () => {

@@ -117,8 +117,7 @@ async function list({ indexes, flags, terminal, call }: Invocation): Promise<voi
   await write(terminal.stdout, `indexes on ${found.member}:\n${table}\n`);
 }
 
-async function create(invocation: Invocation): Promise<void> {
-  const { indexes, name, flags, terminal, call } = invocation;
+async function create({ indexes, name, flags, terminal, call }: Invocation): Promise<void> {
   const { data = [], metadata = [], type: types } = flags;
   if (data.length + metadata.length !== 1) {
     throw new CommandFailure('an index has one path: give either --data or --metadata, once', EXIT.usage);

@@ -54,8 +54,6 @@ export interface ServerProjectionTrial {
   readonly warnings: string[];
 }
 
-export const OLD_LEADER = 'a trial with the saved states needs a leader of 0.7.0 or later';
-
 const CAUSES = {
   fault: 'the script has failed',
   'event-limit': 'it has reached its limit of events',

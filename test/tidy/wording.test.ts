@@ -19,9 +19,6 @@ const READERS = {
     'src/storage/files/directory/platform.ts',
     'src/transfer/backup/targets/s3-requests.ts',
   ],
-  'the words are those of an earlier release, which has no field for them': [
-    'src/web/page/projections/editor.tsx',
-  ],
   'the text is a name, and no sentence': ['operator/declared/user-reconciler.ts'],
   'the sought text comes from a field, or from the user': [
     'src/exit/failure.ts',

@@ -29,7 +29,7 @@ interface Named {
 const SUFFIXES = Object.keys(PAYLOAD_FORMS) as readonly Named['suffix'][];
 /**
  * Protobuf cannot tell an empty list of ids from none, which selects all events. This selects those
- * that were parked before 1970, so a leader of any release still checks the group and the rights.
+ * that were parked before 1970, so the leader still checks the group and the rights.
  */
 const NO_PARKED_EVENTS = { before: { seconds: 0n } };
 const known = new WeakMap<DescMessage, ReadonlyMap<string, Named>>();

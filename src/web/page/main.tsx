@@ -34,13 +34,13 @@ async function followUser(signal: AbortSignal, show: (me: Me | null) => void): P
   if (hadCredentials && currentCredentials() === null) show(null);
   for (;;) {
     const limited = AbortSignal.any([signal, AbortSignal.timeout(SILENCE_MILLIS)]);
-    const me = await get<Me>('me', DEADLINE, limited).catch(unless('UNAUTHENTICATED'));
+    const me = await get<Me & { now: string }>('me', DEADLINE, limited).catch(unless('UNAUTHENTICATED'));
     if (me === null) {
       show(null);
       return;
     }
     const { now, ...caller } = me;
-    if (now !== undefined) setMemberTime(now);
+    setMemberTime(now);
     hadCredentials = currentCredentials() !== null;
     dropDraftsOfOthers(me);
     lineage = me.lineage ?? lineage;

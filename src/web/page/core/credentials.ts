@@ -19,8 +19,6 @@ const KEY = `graveyar-sign-in:${new URL('.', location.href).pathname}`;
 /** Credentials that could not be exchanged for a sign-in token yet. */
 let unsaved: PageCredentials | null = null;
 
-// The page of earlier releases has left the password in the session storage.
-sessionStorage.removeItem(`graveyar-credentials:${location.pathname}`);
 addEventListener('storage', ({ key }) => {
   if (key !== KEY && key !== null) return;
   unsaved = null;

@@ -19,10 +19,8 @@ export interface Me {
   readonly endpoint: string;
   readonly tls: boolean;
   readonly storage: string;
-  /** Members of older releases send none of these. */
-  readonly awaitsImport?: boolean;
+  readonly awaitsImport: boolean;
   readonly lineage?: string | undefined;
-  readonly now?: string;
 }
 
 /**

@@ -5,7 +5,7 @@
  * then. The credentials stay in the tab's memory until the store can issue a sign-in token.
  */
 import { sleep } from '../time.ts';
-import { HttpApiError, get, send, sendAs, unless, whileRenewing } from './api.ts';
+import { get, send, sendAs, unless, whileRenewing } from './api.ts';
 import { currentCredentials, isUnsaved, setCredentials } from './credentials.ts';
 import type { PageCredentials } from './credentials.ts';
 import { refresh } from './refresh.ts';
@@ -14,8 +14,6 @@ import type { Me } from './shapes.ts';
 const LEADER_MILLIS = 5_000;
 /** The pause between attempts to get a sign-in token doubles, because each attempt is audited. */
 const PAUSE_MILLIS = { first: 5_000, longest: 600_000 };
-/** Behind a balancer, the next request may reach a member of a newer release. */
-const MEMBERS_TRIED_MAX = 10;
 
 /** Why the last sign-out did not reach the store, or null if it did. */
 export let signOutFailure: string | null = null;
@@ -71,12 +69,6 @@ export function changePassword(user: string, currentPassword: string, newPasswor
   });
 }
 
-async function askLeader<T>(path: string, header: string): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await sendAs<T>(header, path, { timeoutMillis: LEADER_MILLIS });
-    } catch (error) {
-      if (!(error instanceof HttpApiError) || error.status !== 404 || attempt === MEMBERS_TRIED_MAX) throw error;
-    }
-  }
+function askLeader<T>(path: string, header: string): Promise<T> {
+  return sendAs<T>(header, path, { timeoutMillis: LEADER_MILLIS });
 }

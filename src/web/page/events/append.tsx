@@ -101,7 +101,7 @@ export function FirstAppend({ title, stream, may }: { title: string; stream?: st
   return (
     <Empty title={title}>
       {/* Only an administrator sees all events, and so knows that there are none. */}
-      {stream === undefined && administrator && awaitsImport === false && <SampleShop />}
+      {stream === undefined && administrator && <SampleShop />}
       {(may ?? maySome('append')) ? (
         <>
           <p>

@@ -238,8 +238,9 @@ class EventWindow {
     const query = { direction, limit: size + 1, ...onlyIn(this.#store) };
     // Advice means that an index is missing. One scan is then cheaper than two.
     const usesIndexes = uuid !== undefined && this.#advice === undefined;
-    const found = usesIndexes ? await readByUuid(uuid, source.payloadBytesMax, from, query, signal) : null;
-    const page = found ?? (await readPage(source, from, query, signal));
+    const page = await (usesIndexes
+      ? readByUuid(uuid, source.payloadBytesMax, from, query, signal)
+      : readPage(source, from, query, signal));
     signal.throwIfAborted();
     this.#advice ??= page.advice;
     this.#note(page.findings);

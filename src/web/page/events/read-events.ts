@@ -101,7 +101,7 @@ export async function readPage(
 
 /**
  * Like {@link readPage}, for the events that have a UUID as their id or as their correlation id.
- * Each has an index. Returns null if the member is too old to know the second condition.
+ * Each has an index.
  */
 export async function readByUuid(
   uuid: string,
@@ -109,13 +109,13 @@ export async function readByUuid(
   from: number | undefined,
   more: QueryParameters,
   signal: AbortSignal,
-): Promise<EventPage | null> {
+): Promise<EventPage> {
   const end = await readEnd(signal);
   const [own, related] = await Promise.all([
     readPage({ eventId: uuid, payloadBytesMax }, from, more, signal),
-    readPage({ correlationId: uuid, payloadBytesMax }, from, more, signal).catch(unless('INVALID_ARGUMENT')),
+    readPage({ correlationId: uuid, payloadBytesMax }, from, more, signal),
   ]);
-  return related && joinPages(own, related, more['direction'] === 'backwards', end);
+  return joinPages(own, related, more['direction'] === 'backwards', end);
 }
 
 /** Returns the place of the source's first event at or after a time; undefined if there is none. */

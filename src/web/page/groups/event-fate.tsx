@@ -3,7 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { counted } from '../../../lib/text/quantities.ts';
-import { get, send, unless } from '../core/api.ts';
+import { get, send } from '../core/api.ts';
 import { refresh } from '../core/refresh.ts';
 import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
@@ -54,11 +54,11 @@ export function EventFate({ event: { streamId, revision } }: { event: EventKey }
 }
 
 function Fates({ streamId, revision }: EventKey): VNode {
-  const loaded = useFeed<Fate[] | null>(async (signal, show) => {
+  const loaded = useFeed<Fate[]>(async (signal, show) => {
     for (;;) {
-      const fates = await loadFates({ streamId, revision }, signal).catch(unless('UNIMPLEMENTED'));
+      const fates = await loadFates({ streamId, revision }, signal);
       show(fates);
-      const isPending = fates?.some(({ state }) => state === 'waiting' || state === 'in-flight') ?? true;
+      const isPending = fates.some(({ state }) => state === 'waiting' || state === 'in-flight');
       await sleep(POLL_MILLIS[isPending ? 'pending' : 'settled'], signal);
     }
   }, null);
@@ -67,8 +67,6 @@ function Fates({ streamId, revision }: EventKey): VNode {
       <h3>Consumer groups</h3>
       <Await on={loaded}>
         {(fates) => {
-          if (fates === null)
-            return <p class="note">A member runs an older release. Finish the upgrade to see them.</p>;
           const { own = [], others = [] } = Object.groupBy(fates, ({ state, reason }) =>
             state === 'not-selected' && reason === '' ? 'others' : 'own',
           );

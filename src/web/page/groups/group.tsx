@@ -4,7 +4,7 @@
 import type { VNode } from 'preact';
 import { removalWarning } from '../../../domain/consumer-group.ts';
 import { counted, describeDuration } from '../../../lib/text/quantities.ts';
-import { get, unless } from '../core/api.ts';
+import { get } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
@@ -118,8 +118,8 @@ function Delay({ group }: { group: Group }): VNode | null {
 function LagCharts({ name }: { name: string }): VNode {
   type Answer = { history?: Record<'time' | 'lagEvents' | 'lagMillis', number[]> };
   const { value } = useLoad(
-    // A member of an older release refuses the parameter. The view above reports all other errors.
-    (signal) => get<Answer>('groups/-', { name, includeHistory: true }, signal).catch(unless('INVALID_ARGUMENT')),
+    // The view above reports the errors.
+    (signal) => get<Answer>('groups/-', { name, includeHistory: true }, signal),
     name,
     HISTORY_POLL_MILLIS,
   );

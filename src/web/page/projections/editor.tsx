@@ -40,8 +40,6 @@ const HELP = {
   "'order-paid'(state, event) { … }": 'changes the state; an event has data, metadata, streamId and eventType',
   'emit(stream, type, data)': 'appends an event, and log(text) writes to the log of the projection',
 };
-/** Leaders of older releases name the line of an error only in its message. */
-const SCRIPT_LINE = /^script: line (\d+)/;
 
 interface DraftFormProps {
   name: string;
@@ -108,8 +106,7 @@ function DraftForm({ name, saved, onDiscard }: DraftFormProps): VNode {
     if (newest.current.script === draft.script) setMarked(line);
   };
   const markError = (error: unknown): never => {
-    const line = error instanceof HttpApiError ? (error.line ?? SCRIPT_LINE.exec(error.message)?.[1]) : undefined;
-    if (line !== undefined) mark(Number(line));
+    if (error instanceof HttpApiError && error.line !== undefined) mark(error.line);
     throw error;
   };
   const discard = (): Promise<string> => {

@@ -19,14 +19,14 @@ interface PartitionsPage {
   readonly nextPageToken: string;
 }
 
-/** Shows the list, and the state of `partition`. An older leader lists nothing. */
+/** Shows the list, and the state of `partition`. */
 export function Partitions({ name, partition }: { name: string; partition: string }): VNode {
   const [tokens, setTokens] = useState<string[]>([]);
   const load = async (signal: AbortSignal): Promise<PartitionsPage | null> => {
     for (let pageToken = tokens.at(-1); ;) {
       const query = { name, pageToken, pageSize: PAGE_PARTITIONS };
       const asked = get<PartitionsPage>('projections/-/partitions', query, signal);
-      const page = await asked.catch(unless('INVALID_ARGUMENT', 'UNIMPLEMENTED'));
+      const page = await asked.catch(unless('INVALID_ARGUMENT'));
       // After a reset, the list begins again.
       if (page === null) setTokens([]);
       if (page === null || page.partitions.length > 0 || page.nextPageToken === '') return page;

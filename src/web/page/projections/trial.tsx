@@ -5,7 +5,7 @@
  */
 import type { VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { OLD_LEADER, trialEnding } from '../../../domain/projection-trial.ts';
+import { trialEnding } from '../../../domain/projection-trial.ts';
 import type { ServerProjectionTrial } from '../../../domain/projection-trial.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { get, send } from '../core/api.ts';
@@ -23,7 +23,6 @@ import type { Projection } from './projections.tsx';
 import { Steps } from './trial-steps.tsx';
 
 interface Answer extends Omit<ServerProjectionTrial, 'error' | 'fault'>, Pick<Projection, 'error' | 'fault'> {
-  readonly knowsResume?: boolean;
   /** The projection with whose states the trial began. */
   readonly resumed?: string | undefined;
 }
@@ -48,7 +47,6 @@ export function Trial({ draft, faultAt, onError, onFault }: TrialProps): VNode {
     const body = { script, emit, kurrentRules, from, limit, resume };
     setLast(null);
     const answer = await send<Answer>('POST', 'projections/-/try', { name }, body).catch(onError);
-    if (resume && !answer.knowsResume) throw new Error(OLD_LEADER);
     setLast({ draft, answer: { ...answer, resumed: resume && name } });
     onFault(answer.fault?.line);
   };

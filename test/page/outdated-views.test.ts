@@ -45,7 +45,7 @@ it.each<[string, Record<string, string>, string, string]>([
 ])('the view %s %j follows another store at the same address', async (view, query, before, after) => {
   await visitor.open(view, query);
   await visitor.sees(before);
-  // Members of older releases do not name their store in /me, so the view must notice by itself.
+  // The answer of /me may come later, so the view must notice by itself.
   await replaceStore(/api\/v1\/(?!me\b)/);
   await visitor.sees(after);
 });

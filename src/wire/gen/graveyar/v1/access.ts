@@ -110,8 +110,8 @@ export interface SetUserRequest {
     | RoleNames
     | undefined;
   /**
-   * Takes over a user of KurrentDB, in place of `password`. Its roles need not exist. It replaces only
-   * a user that is marked as imported. Servers before 0.5.0 ignore it.
+   * Takes over a user of KurrentDB, in place of `password`. Its roles need not exist. It replaces
+   * only a user that is marked as imported.
    */
   imported?: SetUserRequest_Imported | undefined;
 }
@@ -2170,8 +2170,8 @@ export const AccessService = {
     responseDeserialize: (value: Buffer): ChangePasswordResponse => ChangePasswordResponse.decode(value),
   },
   /**
-   * Refuses all credentials of a user, and ends its running calls. The user keeps its password, roles
-   * and tokens. Fails with MEMBER_OUTDATED while a member runs a release before 0.4.0.
+   * Refuses all credentials of a user, and ends its running calls. The user keeps its password,
+   * roles and tokens.
    */
   disableUser: {
     path: "/graveyar.v1.Access/DisableUser" as const,
@@ -2243,9 +2243,8 @@ export const AccessService = {
     responseDeserialize: (value: Buffer): ListRolesResponse => ListRolesResponse.decode(value),
   },
   /**
-   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL allows
-   * access beside the grants. Safe to repeat. Fails with MEMBER_OUTDATED while a member runs a release
-   * before 0.5.0.
+   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL
+   * allows access beside the grants. Safe to repeat.
    */
   setDefaultAcl: {
     path: "/graveyar.v1.Access/SetDefaultAcl" as const,
@@ -2334,8 +2333,8 @@ export interface AccessServer extends UntypedServiceImplementation {
    */
   changePassword: handleUnaryCall<ChangePasswordRequest, ChangePasswordResponse>;
   /**
-   * Refuses all credentials of a user, and ends its running calls. The user keeps its password, roles
-   * and tokens. Fails with MEMBER_OUTDATED while a member runs a release before 0.4.0.
+   * Refuses all credentials of a user, and ends its running calls. The user keeps its password,
+   * roles and tokens.
    */
   disableUser: handleUnaryCall<SwitchUserRequest, SwitchUserResponse>;
   /** Undoes DisableUser. */
@@ -2351,9 +2350,8 @@ export interface AccessServer extends UntypedServiceImplementation {
   /** Lists all roles, the built-in ones first, and the default ACL. */
   listRoles: handleUnaryCall<ListRolesRequest, ListRolesResponse>;
   /**
-   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL allows
-   * access beside the grants. Safe to repeat. Fails with MEMBER_OUTDATED while a member runs a release
-   * before 0.5.0.
+   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL
+   * allows access beside the grants. Safe to repeat.
    */
   setDefaultAcl: handleUnaryCall<SetDefaultAclRequest, SetDefaultAclResponse>;
   /** Removes the default ACL, or the ACL of one view. Succeeds if there is none. */
@@ -2411,8 +2409,8 @@ export interface AccessClient extends Client {
     callback: (error: ServiceError | null, response: ChangePasswordResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Refuses all credentials of a user, and ends its running calls. The user keeps its password, roles
-   * and tokens. Fails with MEMBER_OUTDATED while a member runs a release before 0.4.0.
+   * Refuses all credentials of a user, and ends its running calls. The user keeps its password,
+   * roles and tokens.
    */
   disableUser(
     request: SwitchUserRequest,
@@ -2526,9 +2524,8 @@ export interface AccessClient extends Client {
     callback: (error: ServiceError | null, response: ListRolesResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL allows
-   * access beside the grants. Safe to repeat. Fails with MEMBER_OUTDATED while a member runs a release
-   * before 0.5.0.
+   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL
+   * allows access beside the grants. Safe to repeat.
    */
   setDefaultAcl(
     request: SetDefaultAclRequest,

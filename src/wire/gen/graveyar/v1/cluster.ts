@@ -116,8 +116,8 @@ export interface ClusterMember {
     | DiskSpace
     | undefined;
   /**
-   * The version and commit that it runs, such as "0.2.0+1a2b3c4d5e6f". Not set until it has reported
-   * it, and for members before 0.2.0. A server over a CQL database knows only its own.
+   * The version and commit that it runs, such as "0.9.0+1a2b3c4d5e6f". Not set until it has
+   * reported it. A server over a CQL database knows only its own.
    */
   version?:
     | string
@@ -147,19 +147,19 @@ export interface ClusterMember {
     | undefined;
   /**
    * Why the answering member's last new connection to it failed, for people. Older connections may
-   * still work. Not set after a success, and before 0.6.0.
+   * still work. Not set after a success.
    */
   connectionError?:
     | string
     | undefined;
   /**
-   * Set while a majority of the voters contradicts its clock, and for 15 minutes after a jump. It is
-   * for people, such as "jumped ahead by 10 days". Not set before 0.8.0.
+   * Set while a majority of the voters contradicts its clock, and for 15 minutes after a jump. It
+   * is for people, such as "jumped ahead by 10 days".
    */
   clockProblem?:
     | string
     | undefined;
-  /** The subcode of connection_error, as in ErrorInfo, such as "HANDSHAKE_FAILED". Not set before 0.8.0. */
+  /** The subcode of connection_error, as in ErrorInfo, such as "HANDSHAKE_FAILED". */
   connectionErrorSubcode?: string | undefined;
 }
 
@@ -184,11 +184,11 @@ export interface DiskSpace {
   freeBytes: number;
   /** The reserve (--disk-reserve). */
   reserveBytes: number;
-  /** The size of the file system. Not set before 0.7.0. */
+  /** The size of the file system. */
   totalBytes?:
     | number
     | undefined;
-  /** How long a sync of the log takes. Set only while the disk is slow, and not before 0.7.0. */
+  /** How long a sync of the log takes. Set only while the disk is slow. */
   slowSyncMillis?: number | undefined;
 }
 
@@ -256,7 +256,7 @@ export interface ClusterState {
     | undefined;
   /**
    * True when the members are servers over one CQL database. They do not vote, whatever their role
-   * says, and any one of them can serve the store. Not set otherwise, and before 0.3.0.
+   * says, and any one of them can serve the store. Not set otherwise.
    */
   sharesDatabase?:
     | boolean
@@ -269,21 +269,18 @@ export interface ClusterState {
   snapshot:
     | ReceivedSnapshot
     | undefined;
-  /**
-   * Why the answering member is not ready, for people, as /readyz says it. Set only by Status, and
-   * not before 0.5.0.
-   */
+  /** Why the answering member is not ready, for people, as /readyz says it. Set only by Status. */
   notReady?:
     | string
     | undefined;
   /**
    * The answering learner has all events that were acknowledged this many seconds ago, rounded up.
-   * Not set on other members, and before 0.5.0.
+   * Not set on other members.
    */
   lagSeconds?:
     | number
     | undefined;
-  /** The disk of the answering member, even before it belongs to a cluster. Not set before 0.7.0. */
+  /** The disk of the answering member, even before it belongs to a cluster. */
   disk: DiskSpace | undefined;
 }
 
@@ -608,7 +605,7 @@ export interface ErasingMember {
   done: boolean;
   /** It answered the leader within an election timeout. Start the member, or remove it, if not. */
   active: boolean;
-  /** How far it is. Set only while it rewrites its files, and not before 0.6.0. */
+  /** How far it is. Set only while it rewrites its files. */
   work?: ErasureWork | undefined;
 }
 

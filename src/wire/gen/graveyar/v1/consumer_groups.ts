@@ -241,16 +241,13 @@ export interface CreateGroupRequest {
   /** UUID that makes the call safe to repeat. Empty: the server generates one. */
   id: string;
   /**
-   * Takes over a persistent subscription of KurrentDB, which only administrators may do. It replaces a
-   * consumer group of its name that nobody has used. Servers before 0.5.0 ignore this field.
+   * Takes over a persistent subscription of KurrentDB, which only administrators may do. It
+   * replaces a consumer group of its name that nobody has used.
    */
   imported?:
     | ImportedGroup
     | undefined;
-  /**
-   * Takes the place of source if settings.delay_millis is above 0. So servers before 0.5.0, which
-   * would ignore the delay, refuse the request.
-   */
+  /** Takes the place of source if settings.delay_millis is above 0. */
   delayedSource?: GroupSource | undefined;
 }
 
@@ -313,8 +310,8 @@ export interface DeleteGroupResponse {
     | number
     | undefined;
   /**
-   * The flags with which `graveyar groups create` continues at the last checkpoint. Not set: there was
-   * no such consumer group, or the leader is older than 0.7.0.
+   * The flags with which `graveyar groups create` continues at the last checkpoint. Not set: there
+   * was no such consumer group.
    */
   startFlags?: string | undefined;
 }
@@ -409,7 +406,7 @@ export interface GetGroupResponse {
   group:
     | ConsumerGroup
     | undefined;
-  /** Its lag, if the request asked for it. Servers before 0.3.0 never send it. */
+  /** Its lag, if the request asked for it. */
   history?: LagHistory | undefined;
 }
 
@@ -559,7 +556,7 @@ export interface ConsumeRequest {
   refused: Refusal[];
   /** Deliveries that need more time: each gets the full time again. */
   extended: number[];
-  /** Whether the server may send notices. Only in the first request. Servers before 0.3.0 send none. */
+  /** Whether the server may send notices. Only in the first request. */
   acceptsNotices?:
     | boolean
     | undefined;
@@ -580,7 +577,7 @@ export interface ConsumeRequest {
   /**
    * A random id of up to 256 bytes, which a consumer keeps when it joins again. Only in the first
    * request. It ends the same user's earlier call to this group, whose connection may have broken
-   * unnoticed. Servers before 0.4.0 ignore it.
+   * unnoticed.
    */
   consumerId?: string | undefined;
 }
@@ -931,14 +928,11 @@ export interface Webhook {
   owner: string;
   /** How much longer the previous secret also signs. */
   overlapMillis: number;
-  /**
-   * An opaque value that changes with the URL, the headers, the secrets and the authorities.
-   * It is empty before version 0.5.0.
-   */
+  /** An opaque value that changes with the URL, the headers, the secrets and the authorities. */
   version: string;
   /**
    * Whether the receiver has accepted an event from this leader since the consumer group last
-   * changed. It is not set before version 0.6.0.
+   * changed.
    */
   hasAccepted?: boolean | undefined;
 }
@@ -5648,8 +5642,8 @@ export const ConsumerGroupsService = {
     responseDeserialize: (value: Buffer): DeleteGroupResponse => DeleteGroupResponse.decode(value),
   },
   /**
-   * Sets the progress of a consumer group. Its consumers connect again. Safe to repeat with the same
-   * id. UNIMPLEMENTED or MEMBER_OUTDATED unless all members run 0.7.0 or later.
+   * Sets the progress of a consumer group. Its consumers connect again. Safe to repeat with the
+   * same id.
    */
   seekGroup: {
     path: "/graveyar.v1.ConsumerGroups/SeekGroup" as const,
@@ -5660,10 +5654,7 @@ export const ConsumerGroupsService = {
     responseSerialize: (value: SeekGroupResponse): Buffer => Buffer.from(SeekGroupResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SeekGroupResponse => SeekGroupResponse.decode(value),
   },
-  /**
-   * Stops the deliveries until StartGroup. Consumers stay connected, and may settle what they hold.
-   * UNIMPLEMENTED or MEMBER_OUTDATED unless all members run 0.7.0 or later.
-   */
+  /** Stops the deliveries until StartGroup. Consumers stay connected, and may settle what they hold. */
   stopGroup: {
     path: "/graveyar.v1.ConsumerGroups/StopGroup" as const,
     requestStream: false as const,
@@ -5766,8 +5757,8 @@ export const ConsumerGroupsService = {
     responseDeserialize: (value: Buffer): DiscardParkedResponse => DiscardParkedResponse.decode(value),
   },
   /**
-   * Lists the parked events that match a filter, or counts them by reason. Each call examines a part
-   * of the list. UNIMPLEMENTED before release 0.7.0.
+   * Lists the parked events that match a filter, or counts them by reason. Each call examines a
+   * part of the list.
    */
   searchParked: {
     path: "/graveyar.v1.ConsumerGroups/SearchParked" as const,
@@ -5780,8 +5771,8 @@ export const ConsumerGroupsService = {
     responseDeserialize: (value: Buffer): SearchParkedResponse => SearchParkedResponse.decode(value),
   },
   /**
-   * Replays or discards parked events, with options that older servers would ignore in ReplayParked
-   * and DiscardParked. A repetition selects anew. UNIMPLEMENTED before release 0.7.0.
+   * Replays or discards parked events, with more options than ReplayParked and DiscardParked have.
+   * A repetition selects anew.
    */
   unpark: {
     path: "/graveyar.v1.ConsumerGroups/Unpark" as const,
@@ -5840,14 +5831,11 @@ export interface ConsumerGroupsServer extends UntypedServiceImplementation {
   /** Deletes a consumer group, its checkpoint and its parked events. Succeeds if it does not exist. */
   deleteGroup: handleUnaryCall<DeleteGroupRequest, DeleteGroupResponse>;
   /**
-   * Sets the progress of a consumer group. Its consumers connect again. Safe to repeat with the same
-   * id. UNIMPLEMENTED or MEMBER_OUTDATED unless all members run 0.7.0 or later.
+   * Sets the progress of a consumer group. Its consumers connect again. Safe to repeat with the
+   * same id.
    */
   seekGroup: handleUnaryCall<SeekGroupRequest, SeekGroupResponse>;
-  /**
-   * Stops the deliveries until StartGroup. Consumers stay connected, and may settle what they hold.
-   * UNIMPLEMENTED or MEMBER_OUTDATED unless all members run 0.7.0 or later.
-   */
+  /** Stops the deliveries until StartGroup. Consumers stay connected, and may settle what they hold. */
   stopGroup: handleUnaryCall<StopGroupRequest, StopGroupResponse>;
   /** Lets a stopped consumer group deliver again. */
   startGroup: handleUnaryCall<StartGroupRequest, StartGroupResponse>;
@@ -5876,13 +5864,13 @@ export interface ConsumerGroupsServer extends UntypedServiceImplementation {
   /** Discards parked events: they count as handled. */
   discardParked: handleUnaryCall<DiscardParkedRequest, DiscardParkedResponse>;
   /**
-   * Lists the parked events that match a filter, or counts them by reason. Each call examines a part
-   * of the list. UNIMPLEMENTED before release 0.7.0.
+   * Lists the parked events that match a filter, or counts them by reason. Each call examines a
+   * part of the list.
    */
   searchParked: handleUnaryCall<SearchParkedRequest, SearchParkedResponse>;
   /**
-   * Replays or discards parked events, with options that older servers would ignore in ReplayParked
-   * and DiscardParked. A repetition selects anew. UNIMPLEMENTED before release 0.7.0.
+   * Replays or discards parked events, with more options than ReplayParked and DiscardParked have.
+   * A repetition selects anew.
    */
   unpark: handleUnaryCall<UnparkRequest, UnparkResponse>;
   /** Creates a consumer group whose events the server pushes to a URL. The caller owns the webhook. */
@@ -5949,8 +5937,8 @@ export interface ConsumerGroupsClient extends Client {
     callback: (error: ServiceError | null, response: DeleteGroupResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Sets the progress of a consumer group. Its consumers connect again. Safe to repeat with the same
-   * id. UNIMPLEMENTED or MEMBER_OUTDATED unless all members run 0.7.0 or later.
+   * Sets the progress of a consumer group. Its consumers connect again. Safe to repeat with the
+   * same id.
    */
   seekGroup(
     request: SeekGroupRequest,
@@ -5967,10 +5955,7 @@ export interface ConsumerGroupsClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SeekGroupResponse) => void,
   ): ClientUnaryCall;
-  /**
-   * Stops the deliveries until StartGroup. Consumers stay connected, and may settle what they hold.
-   * UNIMPLEMENTED or MEMBER_OUTDATED unless all members run 0.7.0 or later.
-   */
+  /** Stops the deliveries until StartGroup. Consumers stay connected, and may settle what they hold. */
   stopGroup(
     request: StopGroupRequest,
     callback: (error: ServiceError | null, response: StopGroupResponse) => void,
@@ -6113,8 +6098,8 @@ export interface ConsumerGroupsClient extends Client {
     callback: (error: ServiceError | null, response: DiscardParkedResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Lists the parked events that match a filter, or counts them by reason. Each call examines a part
-   * of the list. UNIMPLEMENTED before release 0.7.0.
+   * Lists the parked events that match a filter, or counts them by reason. Each call examines a
+   * part of the list.
    */
   searchParked(
     request: SearchParkedRequest,
@@ -6132,8 +6117,8 @@ export interface ConsumerGroupsClient extends Client {
     callback: (error: ServiceError | null, response: SearchParkedResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Replays or discards parked events, with options that older servers would ignore in ReplayParked
-   * and DiscardParked. A repetition selects anew. UNIMPLEMENTED before release 0.7.0.
+   * Replays or discards parked events, with more options than ReplayParked and DiscardParked have.
+   * A repetition selects anew.
    */
   unpark(
     request: UnparkRequest,

@@ -25,7 +25,7 @@ export interface ErrorInfo {
   retryable: boolean;
   /**
    * Names the cause, for the few errors whose code is not precise enough for a program, for example
-   * "GROUP_CHANGED". Stable, but later versions may add others. Not set before 0.8.0.
+   * "GROUP_CHANGED". Stable, but later versions may add others.
    */
   subcode?:
     | string

@@ -173,15 +173,12 @@ export interface AppendEventRequest {
   /**
    * The store that expected_version was read from. Another store answers STORE_CHANGED, unless it
    * was restored or forked from that store and has kept the revision. If this is not set, any store
-   * is accepted. Servers before 0.3.0 ignore it.
+   * is accepted.
    */
   store?:
     | StoreIdentity
     | undefined;
-  /**
-   * For imports, and only in a sequence: stores the events as erased events, without content.
-   * Servers before 0.8.0 ignore this field.
-   */
+  /** For imports, and only in a sequence: stores the events as erased events, without content. */
   erased?: boolean | undefined;
 }
 
@@ -207,10 +204,7 @@ export interface AppendSessionRequest {
   append:
     | AppendEventRequest
     | undefined;
-  /**
-   * Several appends in order, instead of the fields above. Cheaper than one message for each. In an
-   * AppendSession, send them only after an answer with accepts_lists: older servers ignore them.
-   */
+  /** Several appends in order, instead of the fields above. Cheaper than one message for each. */
   appends: SessionAppend[];
 }
 
@@ -222,10 +216,7 @@ export interface SessionAppend {
   append:
     | AppendEventRequest
     | undefined;
-  /**
-   * A transaction of less than 64 KiB, instead of the append. Older servers answer that the append
-   * must be set.
-   */
+  /** A transaction of less than 64 KiB, instead of the append. */
   transaction?: AppendTransactionRequest | undefined;
 }
 
@@ -248,7 +239,7 @@ export interface AppendSessionResponse {
     | undefined;
   /** Several answers, instead of the fields above. Only sent to a client that has sent a list itself. */
   answers: SessionAnswer[];
-  /** True when this call accepts lists of appends. Not set together with answers. */
+  /** True in each answer that is no list. The SDK of 0.8.0 sends lists only after it has seen this. */
   acceptsLists: boolean;
 }
 
@@ -306,14 +297,14 @@ export interface AppendTransactionRequest {
    * atomic. The response has a result for each append before the refused one, and the call fails if
    * there is none. Up to 1,000 appends may name any stream, repeat earlier appends, and set
    * created_at. A time before that of the newest event, or more than a minute in the future, is
-   * refused. Not possible with a condition or deletions. Servers before 0.3.0 ignore this field.
+   * refused. Not possible with a condition or deletions.
    */
   sequence?:
     | boolean
     | undefined;
   /**
-   * A sequence whose events keep their places from another store. It replaces `appends`, so servers
-   * before 0.5.0 refuse the request. Errors and the response call its items `appends`.
+   * A sequence whose events keep their places from another store. It replaces `appends`. Errors and
+   * the response call its items `appends`.
    */
   imports: ImportedAppend[];
   /**
@@ -361,10 +352,7 @@ export interface AppendCondition {
   afterPosition?:
     | number
     | undefined;
-  /**
-   * Instead of a query: every event matches, except those of system streams. Servers before 0.4.0
-   * refuse such a condition, because it has no query.
-   */
+  /** Instead of a query: every event matches, except those of system streams. */
   all?: boolean | undefined;
 }
 
@@ -390,8 +378,7 @@ export interface QueryItem {
   tags: string[];
   /**
    * Instead of types and tags: an item that also names fields. Only for conditions and ReadAll,
-   * CountEvents and ListEventTypes. Servers before 0.7.0 refuse it as an item that matches
-   * everything.
+   * CountEvents and ListEventTypes.
    */
   withFields: ItemWithFields | undefined;
 }
@@ -439,10 +426,7 @@ export interface Filter {
     /** Events that match this query. */
     { $case: "query"; query: Query }
     | //
-    /**
-     * Events that meet several conditions. Only for reads and subscriptions. Servers before 0.3.0
-     * refuse it as a filter that has no field set.
-     */
+    /** Events that meet several conditions. Only for reads and subscriptions. */
     { $case: "search"; search: Search }
     | undefined;
 }
@@ -506,10 +490,10 @@ export interface SearchCondition {
      */
     { $case: "correlationId"; correlationId: string }
     | //
-    /** Events whose data meets this condition. Servers before 0.5.0 refuse it. */
+    /** Events whose data meets this condition. */
     { $case: "where"; where: FieldCondition }
     | //
-    /** Events whose metadata meets this condition. Servers before 0.5.0 refuse it. */
+    /** Events whose metadata meets this condition. */
     { $case: "whereMetadata"; whereMetadata: FieldCondition }
     | undefined;
 }
@@ -520,8 +504,8 @@ export interface FieldCondition {
   keys: string[];
   /**
    * "=", "!=" and "in" compare text, like MetadataValue. "==", "<", "<=", ">", ">=" and "between"
-   * compare numbers or ISO 8601 times, exactly. "has" asks only for the key. From 0.6.0 on, an
-   * object, an empty list and a list in a list pass "!=".
+   * compare numbers or ISO 8601 times, exactly. "has" asks only for the key. An object, an empty
+   * list and a list in a list pass "!=".
    */
   op: string;
   /**
@@ -657,7 +641,7 @@ export interface ReadAllRequest {
     | undefined;
   /**
    * Whether the read ends by telling the last position that it examined, even if no event matched.
-   * Only for forwards reads. Servers before 0.4.0 tell none: use that of the last event instead.
+   * Only for forwards reads.
    */
   reportPosition?: boolean | undefined;
 }
@@ -669,10 +653,7 @@ export interface ReadAllRequest {
 export interface ReadResponse {
   /** At least one event, unless the message reports progress or the examined position. */
   events: RecordedEvent[];
-  /**
-   * The store that answers. Only the first message of a read names it. Servers before 0.3.0 do not
-   * set it.
-   */
+  /** The store that answers. Only the first message of a read names it. */
   store?:
     | StoreIdentity
     | undefined;
@@ -708,10 +689,7 @@ export interface SearchProgress {
   count?:
     | number
     | undefined;
-  /**
-   * What the conditions on fields have met since the previous response. Servers before 0.6.0 do not
-   * set it.
-   */
+  /** What the conditions on fields have met since the previous response. */
   findings?: SearchFindings | undefined;
 }
 
@@ -923,7 +901,7 @@ export interface SubscribeResponse_Confirmed {
   nextPosition?:
     | number
     | undefined;
-  /** Set if the subscription sends removal notices. Servers before 0.3.0 ignore the request. */
+  /** Set if the subscription sends removal notices. */
   includesRemovals?: boolean | undefined;
 }
 
@@ -1024,7 +1002,7 @@ export interface StreamMetadata {
   custom: string;
   /**
    * Forgets the event ids of an append once all its events are removed, so that they take no space.
-   * A retry of that append then counts as a new append. Needs release 0.5.0 on all members.
+   * A retry of that append then counts as a new append.
    */
   forgetRemovedIds?: boolean | undefined;
 }
@@ -1122,8 +1100,7 @@ export interface SetStreamMetadataRequest {
     | undefined;
   /**
    * For imports that keep times: like `metadata`, but the change gets the time of the newest event.
-   * It replaces `metadata`, so servers before 0.8.0 refuse the request. A stream that has a maximum
-   * age refuses it too.
+   * It replaces `metadata`. A stream that has a maximum age refuses it too.
    */
   backdatedMetadata?: StreamMetadata | undefined;
 }
@@ -1134,7 +1111,7 @@ export interface SetStreamMetadataResponse {
   revision: number;
   /** Position of the change. It applies to every read that has seen at least this position. */
   position: number;
-  /** Whether the leader has read forget_removed_ids. Releases before 0.5.0 ignore that field. */
+  /** Always true. The SDK of 0.8.0 checks it. */
   knowsForgetting: boolean;
 }
 
@@ -1303,8 +1280,8 @@ export interface EraseMatchingResponse {
   /** For a tag or a value: one for each of the stream_ids, in their order. */
   shares: StreamShare[];
   /**
-   * Add up those of all pages. If a page lacks them, an index has spared the scan, or the leader is
-   * older than 0.7.0, and they are unknown. Not set for a stream_prefix.
+   * Add up those of all pages. If a page lacks them, an index has spared the scan, and they are
+   * unknown. Not set for a stream_prefix.
    */
   near:
     | NearMatches
@@ -1315,14 +1292,14 @@ export interface EraseMatchingResponse {
     | undefined;
   /**
    * Whether this page also selects streams that the caller may not read. A selection is empty only
-   * if no page has events, stream_ids or this flag. A leader older than 0.8.0 does not set it.
+   * if no page has events, stream_ids or this flag.
    */
   hasHiddenStreams?:
     | boolean
     | undefined;
   /**
    * How many of the first warnings only put the other fields into words. A caller that adds up
-   * pages or attempts skips them, because they may not hold for the sum. Not set before 0.8.0.
+   * pages or attempts skips them, because they may not hold for the sum.
    */
   summaryWarnings?: number | undefined;
 }
@@ -7330,11 +7307,11 @@ export const EventStoreService = {
     responseDeserialize: (value: Buffer): EraseStreamResponse => EraseStreamResponse.decode(value),
   },
   /**
-   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
-   * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
-   * begin again. No answer reports what a page has erased before it failed with OUTCOME_UNKNOWN.
-   * Needs the action "erase" on all streams that could match, and for a tag or a value also
-   * "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a
+   * second, so repeat it with its next_page_token until that is empty. After a failure, repeat the
+   * page or begin again. No answer reports what a page has erased before it failed with
+   * OUTCOME_UNKNOWN. Needs the action "erase" on all streams that could match, and for a tag or a
+   * value also "backup".
    */
   eraseMatching: {
     path: "/graveyar.v1.EventStore/EraseMatching" as const,
@@ -7411,11 +7388,11 @@ export interface EventStoreServer extends UntypedServiceImplementation {
   /** Deletes a stream and erases all its events, atomically. */
   eraseStream: handleUnaryCall<EraseStreamRequest, EraseStreamResponse>;
   /**
-   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
-   * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
-   * begin again. No answer reports what a page has erased before it failed with OUTCOME_UNKNOWN.
-   * Needs the action "erase" on all streams that could match, and for a tag or a value also
-   * "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a
+   * second, so repeat it with its next_page_token until that is empty. After a failure, repeat the
+   * page or begin again. No answer reports what a page has erased before it failed with
+   * OUTCOME_UNKNOWN. Needs the action "erase" on all streams that could match, and for a tag or a
+   * value also "backup".
    */
   eraseMatching: handleUnaryCall<EraseMatchingRequest, EraseMatchingResponse>;
 }
@@ -7646,11 +7623,11 @@ export interface EventStoreClient extends Client {
     callback: (error: ServiceError | null, response: EraseStreamResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
-   * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
-   * begin again. No answer reports what a page has erased before it failed with OUTCOME_UNKNOWN.
-   * Needs the action "erase" on all streams that could match, and for a tag or a value also
-   * "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a
+   * second, so repeat it with its next_page_token until that is empty. After a failure, repeat the
+   * page or begin again. No answer reports what a page has erased before it failed with
+   * OUTCOME_UNKNOWN. Needs the action "erase" on all streams that could match, and for a tag or a
+   * value also "backup".
    */
   eraseMatching(
     request: EraseMatchingRequest,

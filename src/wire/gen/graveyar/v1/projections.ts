@@ -106,7 +106,7 @@ export interface CreateProjectionRequest {
   stopped: boolean;
   /** A UUID by which the server recognizes a repeated request. Empty: a random one. */
   id: string;
-  /** Runs the script under KurrentDB's rules. MEMBER_OUTDATED when a member is older than 0.4.0. */
+  /** Runs the script under KurrentDB's rules. */
   kurrentRules: boolean;
   /** Notes each stream that the script creates in $projections-NAME-emittedstreams. */
   tracksStreams: boolean;
@@ -114,7 +114,7 @@ export interface CreateProjectionRequest {
 
 /** The projection is created. */
 export interface CreateProjectionResponse {
-  /** Whether the leader has read kurrent_rules. Release 0.3.0 ignores that field. */
+  /** Always true. The SDK of 0.8.0 checks it. */
   knowsRules: boolean;
 }
 
@@ -138,15 +138,12 @@ export interface UpdateProjectionRequest {
     | undefined;
   /**
    * Events before this position cause no output, except in streams that begin with "$", which an
-   * import leaves out. It outlasts a reset. MEMBER_OUTDATED when a member is older than 0.4.0.
+   * import leaves out. It outlasts a reset.
    */
   emitFrom?:
     | number
     | undefined;
-  /**
-   * What the projection had in another store. PROJECTION_EXISTS when it was started here, and
-   * MEMBER_OUTDATED when a member is older than 0.5.0.
-   */
+  /** What the projection had in another store. PROJECTION_EXISTS when it was started here. */
   imported: ProjectionImport | undefined;
 }
 
@@ -191,9 +188,9 @@ export interface ImportedResult {
 
 /** The projection is changed. */
 export interface UpdateProjectionResponse {
-  /** Whether the leader has read kurrent_rules and emit_from. Release 0.3.0 ignores those fields. */
+  /** Always true. The SDK of 0.8.0 checks it. */
   knowsRules: boolean;
-  /** Whether the leader has read imported. Releases before 0.5.0 ignore that field. */
+  /** Always true. The SDK of 0.8.0 checks it. */
   knowsImport: boolean;
 }
 
@@ -268,7 +265,7 @@ export interface TryProjectionResponse {
   faultLogs: string[];
   /** Why the states or the output may not be what the script's author expects. */
   warnings: string[];
-  /** Whether the leader has read resume. Release 0.6.0 ignores that field. */
+  /** Always true. The SDK of 0.8.0 checks it. */
   knowsResume: boolean;
 }
 
@@ -477,7 +474,7 @@ export interface ServerProjection {
   emitFrom: number;
   /** Whether its states and position were taken over from another store. A reset drops them. */
   imported: boolean;
-  /** Identifies this definition for ReplaceProjection. Empty before release 0.6.0. */
+  /** Identifies this definition for ReplaceProjection. */
   etag: string;
   /** The GraveyarProjection that declares it in Kubernetes, as "namespace/name". Otherwise empty. */
   declaredBy: string;
@@ -2929,7 +2926,7 @@ export const ProjectionsService = {
   },
   /**
    * Like UpdateProjection, but fails with PROJECTION_CHANGED if the projection was updated, or
-   * deleted and created again, since the caller read it. UNIMPLEMENTED before release 0.6.0.
+   * deleted and created again, since the caller read it.
    */
   replaceProjection: {
     path: "/graveyar.v1.Projections/ReplaceProjection" as const,
@@ -2944,7 +2941,7 @@ export const ProjectionsService = {
   },
   /**
    * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a
-   * time; OVERLOADED when three more wait. UNIMPLEMENTED before release 0.6.0.
+   * time; OVERLOADED when three more wait.
    */
   tryProjection: {
     path: "/graveyar.v1.Projections/TryProjection" as const,
@@ -3055,10 +3052,7 @@ export const ProjectionsService = {
       Buffer.from(GetProjectionStateResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): GetProjectionStateResponse => GetProjectionStateResponse.decode(value),
   },
-  /**
-   * Returns a page of the partitions that have a state, in a fixed order without a meaning.
-   * UNIMPLEMENTED before release 0.7.0.
-   */
+  /** Returns a page of the partitions that have a state, in a fixed order without a meaning. */
   listPartitions: {
     path: "/graveyar.v1.Projections/ListPartitions" as const,
     requestStream: false as const,
@@ -3082,12 +3076,12 @@ export interface ProjectionsServer extends UntypedServiceImplementation {
   updateProjection: handleUnaryCall<UpdateProjectionRequest, UpdateProjectionResponse>;
   /**
    * Like UpdateProjection, but fails with PROJECTION_CHANGED if the projection was updated, or
-   * deleted and created again, since the caller read it. UNIMPLEMENTED before release 0.6.0.
+   * deleted and created again, since the caller read it.
    */
   replaceProjection: handleUnaryCall<ReplaceProjectionRequest, ReplaceProjectionResponse>;
   /**
    * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a
-   * time; OVERLOADED when three more wait. UNIMPLEMENTED before release 0.6.0.
+   * time; OVERLOADED when three more wait.
    */
   tryProjection: handleUnaryCall<TryProjectionRequest, TryProjectionResponse>;
   /** Starts a stopped projection. A faulted projection tries its event again. */
@@ -3110,10 +3104,7 @@ export interface ProjectionsServer extends UntypedServiceImplementation {
   listProjections: handleUnaryCall<ListProjectionsRequest, ListProjectionsResponse>;
   /** Returns the state of one partition. */
   getProjectionState: handleUnaryCall<GetProjectionStateRequest, GetProjectionStateResponse>;
-  /**
-   * Returns a page of the partitions that have a state, in a fixed order without a meaning.
-   * UNIMPLEMENTED before release 0.7.0.
-   */
+  /** Returns a page of the partitions that have a state, in a fixed order without a meaning. */
   listPartitions: handleUnaryCall<ListPartitionsRequest, ListPartitionsResponse>;
 }
 
@@ -3155,7 +3146,7 @@ export interface ProjectionsClient extends Client {
   ): ClientUnaryCall;
   /**
    * Like UpdateProjection, but fails with PROJECTION_CHANGED if the projection was updated, or
-   * deleted and created again, since the caller read it. UNIMPLEMENTED before release 0.6.0.
+   * deleted and created again, since the caller read it.
    */
   replaceProjection(
     request: ReplaceProjectionRequest,
@@ -3174,7 +3165,7 @@ export interface ProjectionsClient extends Client {
   ): ClientUnaryCall;
   /**
    * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a
-   * time; OVERLOADED when three more wait. UNIMPLEMENTED before release 0.6.0.
+   * time; OVERLOADED when three more wait.
    */
   tryProjection(
     request: TryProjectionRequest,
@@ -3323,10 +3314,7 @@ export interface ProjectionsClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: GetProjectionStateResponse) => void,
   ): ClientUnaryCall;
-  /**
-   * Returns a page of the partitions that have a state, in a fixed order without a meaning.
-   * UNIMPLEMENTED before release 0.7.0.
-   */
+  /** Returns a page of the partitions that have a state, in a fixed order without a meaning. */
   listPartitions(
     request: ListPartitionsRequest,
     callback: (error: ServiceError | null, response: ListPartitionsResponse) => void,

@@ -28,21 +28,18 @@ const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', '
 
 /** The zone with this name or offset. Throws a usage error that names the flag. */
 export function timeZoneOf(flag: string, name: string): TimeZone {
-  let format: Intl.DateTimeFormat;
   try {
-    // `Intl` takes BST for Bangladesh, and guesses other abbreviations likewise.
+    // BST may be Britain or Bangladesh, and other abbreviations are as ambiguous.
     if (/^(?!UTC|GMT)[a-z]{3}$/i.test(name)) throw new RangeError('the abbreviation is ambiguous');
-    format = new Intl.DateTimeFormat('en-US', { timeZone: name, timeZoneName: 'longOffset' });
+    const { timeZoneId } = new Temporal.ZonedDateTime(0n, name);
+    return (micros) =>
+      Temporal.Instant.fromEpochMilliseconds(Math.floor(micros / 1000)).toZonedDateTimeISO(timeZoneId)
+        .offsetNanoseconds / 1000;
   } catch (cause) {
     throw new CommandFailure(`${flag}: "${name}" is not a zone like UTC, Europe/Berlin or +05:30`, EXIT.usage, {
       cause,
     });
   }
-  return (micros) => {
-    const [, sign, hours = 0, minutes = 0, seconds = 0] =
-      /([+-])(\d+):(\d+)(?::(\d+))?$/.exec(format.format(micros / 1000)) ?? [];
-    return (sign === '-' ? -1e6 : 1e6) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
-  };
 }
 
 /**

@@ -2,7 +2,7 @@
  * `graveyar bench`: measures the throughput and latency of a store, next to an empty handler of the
  * same gRPC library.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -120,11 +120,11 @@ async function bench(flags: BenchFlags, terminal: Terminal): Promise<void> {
     throw new CommandFailure('TLS flags need --address: the temporary server has no TLS', EXIT.usage);
   // The temporary server has no TLS.
   const tls = address === undefined ? null : readClientTls(flags, terminal.environment);
-  const directory = mkdtempSync(join(flags.dataDirectory, 'graveyar-bench-'));
+  using directory = mkdtempDisposableSync(join(flags.dataDirectory, 'graveyar-bench-'));
   const children: ChildProgram[] = [];
   try {
     const server: Target = {
-      address: address ?? (await startOwnServer(directory, children, terminal)),
+      address: address ?? (await startOwnServer(directory.path, children, terminal)),
       options: tls === null ? {} : { tls },
     };
     const child = await startChild([EMPTY_SERVER_COMMAND], EMPTY_SERVER_READY, terminal.clock);
@@ -141,7 +141,6 @@ async function bench(flags: BenchFlags, terminal: Terminal): Promise<void> {
     if (flags.json !== true) await write(terminal.stdout, `${table(results)}\n`);
   } finally {
     await Promise.all(children.map((child) => child.stop()));
-    rmSync(directory, { recursive: true, force: true });
   }
 }
 

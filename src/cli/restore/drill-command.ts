@@ -1,7 +1,7 @@
 /**
  * `graveyar backup drill`: proves that an archive restores, by doing it in a temporary directory.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -76,9 +76,11 @@ export function addDrillCommand(backup: Command, terminal: Terminal): void {
 async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
   momentOf('--to-time', flags.toTime, flags.toPosition, terminal.clock);
   const { RemoteStore } = await import('../backup/remote-store.ts');
-  const path = await mkdtemp(join(flags.scratch ?? tmpdir(), 'graveyar-drill-')).catch((cause: unknown) => {
-    throw new CommandFailure(`--scratch: cannot make a directory: ${(cause as Error).message}`, EXIT.disk, { cause });
-  });
+  await using scratch = await mkdtempDisposable(join(flags.scratch ?? tmpdir(), 'graveyar-drill-')).catch(
+    (cause: unknown) => {
+      throw new CommandFailure(`--scratch: cannot make a directory: ${(cause as Error).message}`, EXIT.disk, { cause });
+    },
+  );
   let store: InstanceType<typeof RemoteStore> | null = null;
   try {
     store = flags.offline === true ? null : new RemoteStore(flags, terminal);
@@ -94,14 +96,13 @@ async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
         throw new CommandFailure(`${lineages}: name its store with --address, or use --offline`, EXIT.conflict);
       }
       const moment = momentOf('--to-time', flags.toTime, flags.toPosition, terminal.clock, archive);
-      return tryRestore(archive, { moment, path, live }, terminal);
+      return tryRestore(archive, { moment, path: scratch.path, live }, terminal);
     });
     await (flags.json === true ? writeJson(terminal.stdout, report) : write(terminal.stdout, describe(report)));
     const { length } = report.problems;
     if (length > 0) throw new CommandFailure(`the drill found ${counted(length, 'problem')}`, EXIT.failed);
   } finally {
     store?.close();
-    await rm(path, { recursive: true, force: true });
   }
 }
 

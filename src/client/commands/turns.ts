@@ -3,7 +3,6 @@
  *
  * Invariant: a command queues for all its keys at once, so no two wait for each other.
  */
-import { withResolvers } from '../../lib/with-resolvers.ts';
 
 /** Two commands take turns if a key is exclusive for one, and exclusive or shared for the other. */
 export interface TurnKeys {
@@ -31,7 +30,7 @@ export class Turns {
 
   /** Queues a command. */
   take({ exclusive, shared }: TurnKeys): Turn {
-    const own = withResolvers<undefined>();
+    const own = Promise.withResolvers<undefined>();
     const earlier: Promise<unknown>[] = [];
     for (const key of new Set([...exclusive, ...shared])) {
       const before = this.#queues.get(key);

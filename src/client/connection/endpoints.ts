@@ -274,10 +274,9 @@ export class Endpoints {
   }
 
   #connection(address: string): Connection {
-    let connection = this.#connections.get(address);
-    if (connection === undefined) {
+    return this.#connections.getOrInsertComputed(address, () => {
       const place = defined(parseHostPort(address), 'an address that was checked');
-      connection = new Connection(place, {
+      return new Connection(place, {
         tls: this.#tls,
         clock: this.#clock,
         channel: CHANNEL_OPTIONS,
@@ -285,9 +284,7 @@ export class Endpoints {
         clusterId: () => this.clusterId,
         proxy: this.#useProxy ? proxyFor(place, process.env) : null,
       });
-      this.#connections.set(address, connection);
-    }
-    return connection;
+    });
   }
 
   #isAvoided(address: string): boolean {

@@ -66,9 +66,6 @@ export function multiplexers<Result>(
   method: SharedMethod<Result>,
 ): (client: Client) => Multiplexer<Result> {
   const byClient = new WeakMap<Client, Multiplexer<Result>>();
-  return (client) => {
-    let multiplexer = byClient.get(client);
-    if (multiplexer === undefined) byClient.set(client, (multiplexer = new Multiplexer(client, clock, method)));
-    return multiplexer;
-  };
+  const create = (client: Client): Multiplexer<Result> => new Multiplexer(client, clock, method);
+  return (client) => byClient.getOrInsertComputed(client, create);
 }

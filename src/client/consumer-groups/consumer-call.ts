@@ -10,7 +10,6 @@
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { Fifo } from '../../lib/collections/fifo.ts';
-import { withResolvers } from '../../lib/with-resolvers.ts';
 import { ConsumeRequest, ConsumeResponse } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
 import type { DuplexCall, OpenedCall } from '../connection/caller.ts';
@@ -72,7 +71,7 @@ export class ConsumerCall implements Settler {
   #next: Settled = nothingSettled();
   #sending = false;
   #failure: Error | null = null;
-  readonly #ended = withResolvers<undefined>();
+  readonly #ended = Promise.withResolvers<undefined>();
   #closed = false;
   #wake: (() => void) | null = null;
   #cancelExtension: CancelTimer | null = null;

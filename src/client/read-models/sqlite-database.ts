@@ -1,6 +1,5 @@
 /**
- * Read models in SQLite, through the application's `DatabaseSync` of `node:sqlite`. It imports
- * nothing of that, so it loads on every Node.
+ * Read models in SQLite, through the application's `DatabaseSync` of `node:sqlite`.
  */
 import { systemClock } from '../../lib/clock.ts';
 import { checkFunction, checkObject } from '../arguments.ts';
@@ -45,8 +44,7 @@ export function sqliteDatabase<Connection extends SqliteConnection>(
 ): ReadModelDatabase<Connection> {
   checkObject(connection, 'connection');
   checkFunction(Reflect.get(connection, 'prepare'), 'connection.prepare');
-  const inTurn = turns.get(connection) ?? oneAtATime();
-  turns.set(connection, inTurn);
+  const inTurn = turns.getOrInsertComputed(connection, oneAtATime);
   const read = (name: string): Checkpoint | null => {
     connection.exec(SQL.create);
     return checkpointOf(connection.prepare(SQL.select).get({ $1: name }));
@@ -95,7 +93,8 @@ export function sqliteDatabase<Connection extends SqliteConnection>(
 
 /**
  * A full disk or a conflict rule can roll the whole transaction back, and later statements then
- * commit one by one. The savepoint is gone in that case. `isTransaction` needs Node 22.16.
+ * commit one by one. The savepoint is gone in that case. `isTransaction` is not enough, because it
+ * is true again if a handler begins a transaction of its own.
  */
 function checkTransaction(connection: SqliteConnection): void {
   try {

@@ -8,7 +8,6 @@
 import type { Clock } from '../../lib/clock.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import { unlessAborted } from '../../lib/flow/deadline.ts';
-import { withResolvers } from '../../lib/with-resolvers.ts';
 import { pause } from '../connection/pause.ts';
 
 const POLL_MILLIS = { first: 2, longest: 100 };
@@ -40,7 +39,7 @@ export class Waiters {
   /** Rejects with the signal's reason, or the error of a check. */
   async until(position: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    const { promise, resolve, reject } = withResolvers<undefined>();
+    const { promise, resolve, reject } = Promise.withResolvers<undefined>();
     const waiter = { position, resolve: () => resolve(undefined), reject };
     this.#waiters.add(waiter);
     this.#backoff.reset();

@@ -18,7 +18,6 @@ import type { ServerCall } from '../../grpc/calls/server-call.ts';
 import { startCall } from '../../grpc/calls/start-call.ts';
 import type { CallHandlers, DirectMethod } from '../../grpc/calls/start-call.ts';
 import { InvariantViolation } from '../../lib/assert.ts';
-import { withResolvers } from '../../lib/with-resolvers.ts';
 import { AUTHORIZATION, FORWARDED_FOR, REQUIRE_LEADER, USER_AGENT } from '../../wire/headers.ts';
 import { PassedOnFailure, statusOf } from '../../wire/status.ts';
 import type { CallStatus } from '../../wire/status.ts';
@@ -52,7 +51,7 @@ export class HttpCall implements Call, CallStream {
   readonly stream = this;
   readonly #exchange: Exchange;
   readonly #parts: CallParts;
-  readonly #outcome = withResolvers<undefined>();
+  readonly #outcome = Promise.withResolvers<undefined>();
   #call: ServerCall | null = null;
   #listener: CallListener | null = null;
   /** Why the request message could not be made. */
@@ -109,9 +108,7 @@ export class HttpCall implements Call, CallStream {
   get session(): CallConnection | undefined {
     if (this.closed) return undefined;
     const { socket } = this.#exchange.request;
-    const connection = connections.get(socket) ?? { socket, once: (event, listener) => socket.once(event, listener) };
-    connections.set(socket, connection);
-    return connection;
+    return connections.getOrInsert(socket, { socket, once: (event, listener) => socket.once(event, listener) });
   }
 
   start(listener: CallListener): void {

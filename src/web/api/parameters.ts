@@ -42,9 +42,7 @@ const accepted = new WeakMap<ApiRoute, ReadonlyMap<string, Accepted>>();
 
 /** Returns the parameters of the route by name, with those of its path. */
 export function parametersOf(route: ApiRoute): ReadonlyMap<string, Accepted> {
-  const found = accepted.get(route) ?? new Map([...fieldParameters(route), ...ownParameters(route)]);
-  accepted.set(route, found);
-  return found;
+  return accepted.getOrInsertComputed(route, () => new Map([...fieldParameters(route), ...ownParameters(route)]));
 }
 
 /** Decodes the query, and the values in the path. Throws INVALID_ARGUMENT. */
@@ -52,9 +50,7 @@ export function readParameters(route: ApiRoute, inPath: readonly string[], query
   const known = parametersOf(route);
   const given = new Map<string, Parameter>();
   const add = (name: string, value: string): void => {
-    const parameter = given.get(name) ?? new Parameter();
-    parameter.values.push(value);
-    given.set(name, parameter);
+    given.getOrInsert(name, new Parameter()).values.push(value);
   };
   for (const pair of query.replaceAll('+', ' ').split('&')) {
     if (pair === '') continue;

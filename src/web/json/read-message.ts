@@ -42,15 +42,12 @@ export function readMessage(type: DescMessage, input: InputObject): ReadMessage 
 
 /** Returns the names that an object of this type may have. */
 export function namesOf(type: DescMessage): ReadonlyMap<string, Named> {
-  let names = known.get(type);
-  if (names === undefined) {
+  return known.getOrInsertComputed(type, () => {
     const all = type.fields.flatMap((field) =>
       SUFFIXES.slice(0, isPayload(field) ? undefined : 1).map((suffix) => ({ field, suffix })),
     );
-    names = new Map(all.map((named) => [named.field.jsonName + named.suffix, named]));
-    known.set(type, names);
-  }
-  return names;
+    return new Map(all.map((named) => [named.field.jsonName + named.suffix, named]));
+  });
 }
 
 function readObject(type: DescMessage, input: RequestValue, path: string, notes: { madeIds: boolean }): Values {

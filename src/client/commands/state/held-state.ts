@@ -57,7 +57,7 @@ class PlainState<State> implements HeldState<State> {
     if (next.isComplete) return new PlainState(next);
     // Changes to the new state cannot be undone, so it must share nothing that can change.
     const { objects } = this.#image;
-    const unshared = [...[...objects.keys()].filter(isMutable), ...changedIn(objects)];
+    const unshared = [...objects.keys().filter(isMutable), ...changedIn(objects)];
     const image = this.#image;
     const foldCopy = (): State => this.#thawing(fold, image.copy(unshared));
     return new OpaqueState(foldCopy(), foldCopy);

@@ -38,9 +38,7 @@ export class ClusterCheck {
     }
     // After a failed handshake, the call itself reports the reason.
     if (connection.ready === null) return client;
-    const listing = this.#listings.get(client) ?? list().finally(() => this.#listings.delete(client));
-    this.#listings.set(client, listing);
-    await listing;
+    await this.#listings.getOrInsertComputed(client, () => list().finally(() => this.#listings.delete(client)));
     if (connection.ready !== client) throw new NotConnected('connection reset');
     const verdict = this.#verdicts.get(client);
     if (verdict === 'other') throw new NotConnected('the address now belongs to another cluster');

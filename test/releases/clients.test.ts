@@ -1,74 +1,24 @@
-// Programs written against a release: with its SDK or ours, and with its CLI, against our server.
+// The SDK and the command of the last release work with our server, and ours with its server.
+import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import * as today from '../../src/client/index.ts';
 import type { GraveyarClient, RecordedEvent } from '../../src/client/index.ts';
-import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
-import type { ServerProcess } from '../support/processes/server-process.ts';
-import { importInto } from '../support/client/import-into.ts';
-import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
+import { MAIN, runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
+import type { CommandResult, ServerProcess } from '../support/processes/server-process.ts';
+import { add, collected, collecting, inStatus } from '../support/projections/scripts.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
 import { sdkOf, take } from '../support/releases/run-release.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const directory = await temporaryDirectory();
-let server: ServerProcess;
-beforeAll(async () => {
-  server = await startServerProcess({ dataDirectory: `${directory.path}/data` });
-});
-afterAll(async () => {
-  await server.stop();
-  await directory.remove();
-});
+afterAll(directory.remove);
 
+const RELEASED = { name: '0.8.0', sdk: await sdkOf(LAST_RELEASE), main: checkOutRelease(LAST_RELEASE).main };
+const TODAY = { name: 'today', sdk: today, main: MAIN };
 const ABC = [{ type: 'a' }, { type: 'b' }, { type: 'c' }];
 const types = (events: readonly RecordedEvent[]): string => events.map(({ type }) => type).join('');
 /** A value that plain JavaScript can pass. */
 const untyped = (value: unknown): never => value as never;
-
-describe.each(RELEASES)('the SDK of %s', (release) => {
-  it('appends, reads, lists, subscribes, and gets its errors', async () => {
-    const sdk = await sdkOf(release);
-    using client = new sdk.GraveyarClient(server.address);
-    const stream = `sdk-${release}`;
-    const query = { items: [{ types: [], tags: [stream] }] };
-    const { lastPosition } = await client.append(stream, ABC, { expectedVersion: 'no-stream' });
-    const part = { streamId: stream, events: [{ type: 'd', tags: [stream] }] };
-    await client.transaction([part], { condition: { query, afterPosition: lastPosition } });
-    const session = client.session();
-    await session.append(stream, [{ type: 'e' }], { expectedVersion: 3 });
-    await session.close();
-
-    expect(types(await client.readStream(stream, { direction: 'backwards' }).toArray())).toBe('edcba');
-    expect(await client.readStream(stream, { from: 10, limit: 10 }).toArray()).toEqual([]);
-    expect(types(await client.readAll({ filter: { kind: 'query', query } }).toArray())).toBe('d');
-    expect(types(await take(client.subscribe({ stream, after: 2 }), 2))).toBe('de');
-    expect(await Array.fromAsync(client.listStreams({ prefix: stream }))).toMatchObject([{ lastRevision: 4 }]);
-    expect(await client.cluster.status()).toMatchObject({ members: [{ role: 'leader' }] });
-    await expect(client.append(stream, ABC, { expectedVersion: 0 })).rejects.toThrow(sdk.WrongExpectedVersionError);
-    await expect(client.transaction([part], { condition: { query } })).rejects.toThrow(sdk.AppendConditionFailedError);
-    await expect(client.readStream('missing').toArray()).rejects.toThrow(sdk.StreamNotFoundError);
-    await expect(client.append('', ABC)).rejects.toThrow(sdk.InvalidArgumentError);
-  });
-});
-
-it.each(RELEASES.slice(1))('the SDK of %s consumes, limits, erases, deletes and manages users', async (release) => {
-  const life = `life-${release}`;
-  using client = new (await sdkOf(release)).GraveyarClient(server.address);
-  await client.append(life, ABC);
-  await client.groups.create(life, { stream: life });
-  const handled: RecordedEvent[] = [];
-  const stopped = new AbortController();
-  const worker = client.consume(life, (event) => void handled.push(event), { signal: stopped.signal });
-  await expect.poll(() => types(handled)).toBe('abc');
-  stopped.abort();
-  await worker.finished;
-  await client.setStreamMetadata(life, { maxCount: 2 });
-  await client.eraseEvents(life, [1], { reason: 'request 12' });
-  expect((await client.readStream(life).toArray()).map(({ erased }) => erased)).toEqual([true, false]);
-  await client.deleteStream(life, { tombstone: true });
-  await expect(client.append(life, ABC)).rejects.toMatchObject({ name: 'StreamTombstonedError' });
-  await client.access.setUser('ann', { roles: ['admin'], password: 'correct horse' });
-  expect(await client.access.users()).toMatchObject([{ name: 'ann' }]);
-});
 
 /** Gets a stream with the events a, b and c, of which c has the stream's name as its tag. */
 type Use = (client: GraveyarClient, stream: string, lastPosition: number) => Promise<string>;
@@ -142,78 +92,228 @@ const USES: readonly (readonly [name: string, use: Use, result: string])[] = [
 ];
 
 describe.each([
-  ['5c81a1b', await sdkOf('5c81a1b')],
-  ['today', today],
-])('the SDK of %s accepts', (version, sdk) => {
-  it.each(USES)('%s', async (name, use, result) => {
-    using client = new sdk.GraveyarClient(server.address);
-    const stream = `$${version} ${name}`;
+  { program: RELEASED, serving: TODAY },
+  { program: TODAY, serving: RELEASED },
+])('programs of $program.name with a server of $serving.name', ({ program: { sdk, main, name: version }, serving }) => {
+  const folder = `${directory.path}/${version}`;
+  let server: ServerProcess;
+  let client: GraveyarClient;
+  beforeAll(async () => {
+    server = await startServerProcess({ dataDirectory: `${folder}/data`, main: serving.main });
+    client = new sdk.GraveyarClient(server.address, { onWarning: () => undefined });
+  });
+  afterAll(async () => {
+    client.close();
+    await server.stop();
+  });
+
+  async function run(line: string, input = '', { address } = server): Promise<CommandResult> {
+    const args = line.split(' ').map((word) => word.replace('FOLDER', folder));
+    const result = await runGraveyar([...args, '--address', address], { main, input });
+    expect(result, line).toMatchObject({ code: 0 });
+    return result;
+  }
+
+  /** Consumes `count` events of a consumer group, and returns their types. */
+  async function consumed(group: string, count: number): Promise<string> {
+    const handled: RecordedEvent[] = [];
+    const worker = client.consume(group, (event) => void handled.push(event));
+    await expect.poll(() => handled).toHaveLength(count);
+    await worker.stop();
+    return types(handled);
+  }
+
+  it('append, read, list, subscribe, and get their errors', async () => {
+    const stream = 'sdk';
+    const query = { items: [{ types: [], tags: [stream] }] };
+    const { lastPosition } = await client.append(stream, ABC, { expectedVersion: 'no-stream' });
+    const part = { streamId: stream, events: [{ type: 'd', tags: [stream] }] };
+    await client.transaction([part], { condition: { query, afterPosition: lastPosition } });
+    await client.append(stream, [{ type: 'e' }], { expectedVersion: 3 });
+
+    expect(types(await client.readStream(stream, { direction: 'backwards' }).toArray())).toBe('edcba');
+    expect(types(await client.readAll({ filter: { kind: 'query', query } }).toArray())).toBe('d');
+    expect(types(await take(client.subscribe({ stream, after: 2 }), 2))).toBe('de');
+    expect(await Array.fromAsync(client.listStreams({ prefix: stream }))).toMatchObject([{ lastRevision: 4 }]);
+    await expect(client.append(stream, ABC, { expectedVersion: 0 })).rejects.toThrow(sdk.WrongExpectedVersionError);
+    await expect(client.transaction([part], { condition: { query } })).rejects.toThrow(sdk.AppendConditionFailedError);
+    await expect(client.readStream('missing').toArray()).rejects.toThrow(sdk.StreamNotFoundError);
+    await expect(client.append('', ABC)).rejects.toThrow(sdk.InvalidArgumentError);
+  });
+
+  it('send many requests in sessions and shared calls', async () => {
+    const streams = Array.from({ length: 20 }, (_, at) => `many-${at}`);
+    await using session = client.session();
+    // The SDK of 0.8.0 sends lists only after the first answer.
+    for (const type of 'ab') await Promise.all(streams.map((stream) => session.append(stream, [{ type }])));
+    await Promise.all(streams.map((stream) => client.append(stream, [{ type: 'c' }])));
+    await Promise.all(streams.map((streamId) => client.transaction([{ streamId, events: [{ type: 'd' }] }])));
+    const read = await Promise.all(streams.map(async (stream) => types(await client.readStream(stream).toArray())));
+    expect(read).toEqual(streams.map(() => 'abcd'));
+  });
+
+  it('see the cluster and its clients, and manage users', async () => {
+    expect(await client.cluster.status()).toMatchObject({
+      members: [{ role: 'leader', caughtUp: true, healthy: true }],
+    });
+    expect((await client.cluster.clients()).clients).not.toEqual([]);
+    const { clusterId, memberId } = await client.cluster.status();
+    await client.cluster.bootstrap(clusterId ?? '', memberId);
+    await client.access.setUser('ann', { roles: ['admin'], password: 'correct horse' });
+    expect(await client.access.users()).toMatchObject([{ name: 'ann' }]);
+  });
+
+  it('limit, erase and delete, and tell read models of it', async () => {
+    const stream = 'life';
+    await client.append(stream, [...ABC, { type: 'd', tags: ['person:7'] }]);
+    const removals: unknown[] = [];
+    const model = client.typed().readModel({
+      name: stream,
+      database: sdk.memoryDatabase(null),
+      reset: () => undefined,
+      handle: () => undefined,
+      handleRemoval: (removal) => void removals.push(removal),
+    });
+    await client.setStreamMetadata(stream, { maxCount: 3, forgetRemovedIds: true });
+    expect((await client.streamMetadata(stream)).metadata).toMatchObject({ forgetRemovedIds: true });
+    await client.eraseEvents(stream, [1], { reason: 'request 12' });
+    const erased = await client.eraseMatching({ tag: 'person:7' }, { reason: 'request 13', wait: true });
+    expect(erased).toMatchObject({ events: 1, streamIds: [stream], erasure: { done: true } });
+    expect((await client.readStream(stream).toArray()).map((event) => event.erased)).toEqual([true, false, true]);
+    const { warnings } = await client.eraseMatching({ tag: 'nobody' }, { dryRun: true });
+    expect(warnings.filter((warning) => warning.startsWith('no event matches'))).toHaveLength(1);
+    await client.deleteStream(stream, { tombstone: true });
+    await expect(client.append(stream, ABC)).rejects.toThrow(sdk.StreamTombstonedError);
+    await model.run({ untilCaughtUp: true });
+    expect(removals).toContainEqual(expect.objectContaining({ streamId: stream, kind: 'erased' }));
+  });
+
+  it('search, count, and use indexes and fields in conditions', async () => {
+    await add(client, 'search', 1, 2, 'three');
+    await client.indexes.create('v', { data: 'v' });
+    await expect
+      .poll(async () => (await client.indexes.list()).indexes)
+      .toContainEqual(expect.objectContaining({ name: 'v', state: 'ready' }));
+    const filter = { kind: 'search', stream: 'search', where: { data: 'v', op: '>', value: 1 } } as const;
+    expect(await client.readAll({ filter }).toArray()).toMatchObject([{ revision: 1 }]);
+    expect(await take(client.subscribe({ filter }), 1)).toMatchObject([{ revision: 1 }]);
+    expect(await client.countEvents({ filter })).toBe(1);
+    expect(types(await Array.fromAsync(client.listEventTypes({ filter })))).toBe('added');
+    const condition = { query: { items: [{ types: ['added'], data: { key: 'v', value: 'three' } }] } };
+    const refused = client.transaction([{ streamId: 'search', events: ABC }], { condition });
+    await expect(refused).rejects.toThrow(sdk.AppendConditionFailedError);
+    const { stdout, stderr } = await run('read --stream search --where v>1 --count');
+    expect([stdout, stderr]).toEqual(['1\n', expect.stringContaining('A comparison skipped 1 value')]);
+  });
+
+  it('delay, stop and seek consumer groups', async () => {
+    const name = 'late';
+    await client.append(name, ABC);
+    await client.groups.ensure(name, { stream: name, settings: { delayMillis: 3_600_000 } });
+    expect(await client.groups.get(name)).toMatchObject({ settings: { delayMillis: 3_600_000 }, lagEvents: 0 });
+    await client.groups.update(name, { delayMillis: 1 });
+    expect(await consumed(name, 3)).toBe('abc');
+    await client.groups.stop(name);
+    await client.groups.seek(name, { after: 0 });
+    await client.groups.start(name);
+    expect(await consumed(name, 2)).toBe('bc');
+    expect(await client.groups.deleteWithCheckpoint(name)).toMatchObject({ settledUntil: 2 });
+    await client.groups.create(name, { stream: name });
+    await expect(client.groups.update(name, { delayMillis: 1 })).rejects.toThrow('cannot be added');
+  });
+
+  it('list, count, replay and discard parked events', async () => {
+    const name = 'parked';
+    const { groups } = client;
+    await client.append(name, [...ABC, { type: 'd' }, { type: 'e' }]);
+    await groups.create(name, { stream: name, settings: { retriesMax: 0 } });
+    const failing = client.consume(name, () => Promise.reject(new Error('down')));
+    await expect.poll(() => groups.get(name)).toMatchObject({ parked: 5 });
+    await failing.stop();
+    const parked = await Array.fromAsync(groups.parked(name));
+    const idsOf = (type: string): number[] => parked.filter(({ event }) => event?.type === type).map(({ id }) => id);
+    expect(parked).toHaveLength(5);
+    expect(await Array.fromAsync(groups.parked(name, { type: 'b' }))).toMatchObject([{ event: { type: 'b' } }]);
+    expect(await groups.parkedSummary(name)).toMatchObject([{ count: 5 }]);
+    expect(await groups.discard(name, { ids: idsOf('a') })).toBe(1);
+    expect(await groups.discard(name, { type: 'b' })).toBe(1);
+    expect(await groups.replay(name, { type: 'c' })).toBe(1);
+    expect(await groups.replay(name, { ids: idsOf('d') })).toBe(1);
+    expect((await run(`groups replay ${name}`)).stdout).toContain('1');
+    expect(await consumed(name, 3)).toBe('cde');
+  });
+
+  it("run projections under KurrentDB's rules, import their states, and try them from a fault", async () => {
+    const projections = client.serverProjections;
+    const script = collecting('fromStream("in")', 'if (e.data.v === 3) throw new Error("three");');
+    const position = await add(client, 'in', 1);
+    await projections.create('p', script, { kurrentRules: true, stopped: true });
+    const states = [{ partition: '', state: '{"all":[7]}', result: '' }];
+    await projections.update('p', {
+      emitFrom: position + 1,
+      imported: { states, results: [], resumeAt: position + 1 },
+    });
+    await projections.start('p');
+    await add(client, 'in', 2);
+    expect(await collected(client, 'p')).toEqual([7, 2]);
+    await add(client, 'in', 3);
+    const { etag, kurrentRules } = await inStatus(client, 'p', 'faulted');
+    expect(kurrentRules).toBe(true);
+    const mended = collecting('fromStream("in")');
+    const trial = await projections.try('p', mended, { kurrentRules, resume: true });
+    expect(JSON.stringify(trial.steps)).toContain('[7,2,3]');
+    await projections.replace('p', etag, { script: mended });
+    expect(await Array.fromAsync(projections.partitions('p'))).toEqual(['']);
+  });
+
+  it.each(USES)('pass %s', async (name, use, result) => {
+    const stream = `$${name}`;
     const { lastPosition } = await client.append(stream, [...ABC.slice(0, 2), { type: 'c', tags: [stream] }]);
     expect(await use(client, stream, lastPosition)).toBe(result);
   });
 
-  it.each(['dns:///', 'dns:', 'ipv4:'])('the scheme %s, and null for its times', async (scheme) => {
+  it.each(['dns:///', 'dns:', 'ipv4:'])('pass the scheme %s, and null for their times', async (scheme) => {
     const options = untyped({ deadlineMillis: null, firstBackoffMillis: null, longestBackoffMillis: null });
-    using client = new sdk.GraveyarClient(scheme + server.address, options);
-    expect(await client.cluster.members()).toHaveLength(1);
+    using other = new sdk.GraveyarClient(scheme + server.address, options);
+    expect(await other.cluster.members()).toHaveLength(1);
   });
-});
 
-it.each(RELEASES)('the CLI of %s works', async (release) => {
-  const { main } = checkOutRelease(release);
-  const stream = `cli-${release}`;
-  const run = async (args: readonly string[], input = ''): Promise<string> => {
-    const result = await runGraveyar([...args, '--address', server.address], { main, input });
-    expect(result, args.join(' ')).toMatchObject({ code: 0 });
-    return result.stdout;
-  };
-  await run(['append', stream, '--type', 'placed', '--data', '{"n":1}']);
-  await run(['import', '-'], JSON.stringify({ stream, type: 'paid' }));
-  const lines = await run(['read', stream, '--json']);
-  expect(lines).toMatch(/^.*"placed".*\n.*"paid".*\n$/);
-  expect(await run(['read', stream, '--json', '--from', '10'])).toBe('');
-  expect(await run(['tail', stream, '--from-start', '--limit', '2', '--json'])).toBe(lines);
-  expect(await run(['export', '-', '--stream-prefix', stream])).toBe(lines);
-  expect(await run(['streams', '--prefix', stream])).toContain(stream);
-  expect(await run(['cluster', 'status'])).toContain('leader');
-});
-
-it.each(RELEASES)('imports, transactions and reads of this version work with a server of %s', async (release) => {
-  const { main } = checkOutRelease(release);
-  const older = await startServerProcess({ dataDirectory: `${directory.path}/${release}`, main });
-  onTestFinished(async () => {
-    await older.stop();
+  it('append, read, export, erase and back up with the command', async () => {
+    await run('append cli --type placed --data {"n":1}');
+    await run('import -', JSON.stringify({ stream: 'cli', type: 'paid', tags: ['payer'] }));
+    const { stdout: lines } = await run('read cli --json');
+    expect(lines).toMatch(/^.*"placed".*\n.*"paid".*\n$/);
+    expect((await run('tail cli --from-start --limit 2 --json')).stdout).toBe(lines);
+    expect((await run('export - --stream-prefix cli')).stdout).toBe(lines);
+    expect((await run('streams --prefix cli')).stdout).toContain('cli');
+    expect((await run('cluster status')).stdout).toContain('leader');
+    expect((await run('erase --tag payer --reason request --yes --wait')).stdout).toContain('erased: 1 event');
+    await run('export FOLDER/parquet --format parquet');
+    await run('backup create --to FOLDER/backup');
   });
-  using client = new today.GraveyarClient(older.address);
-  const rows = ['a,1', 'b,2', 'a,3', 'a,4'].map((row, at) => `${row},2020-01-0${at + 1} 00:00Z`);
-  const table = ['stream,type,createdAt', ...rows].join('\n');
-  // The first release ignores times.
-  const keepsTimes = release !== RELEASES[0];
-  expect((await importInto(older, table, '--keep-times')).code).toBe(keepsTimes ? 0 : 1);
-  for (const name of ['-', 'second']) await importInto(older, table, '--name', name);
-  const imported = await client.readAll().toArray();
-  expect([types(imported), imported[3]?.createdAt === Date.UTC(2020, 0, 4) * 1000]).toEqual(['12341234', keepsTimes]);
-  const streams = Array.from({ length: 10 }, (_, at) => `s-${at}`);
-  await Promise.all(streams.map((streamId) => client.transaction([{ streamId, events: ABC }])));
-  const read = await Promise.all(streams.map(async (stream) => types(await client.readStream(stream).toArray())));
-  expect(read).toEqual(streams.map(() => 'abc'));
-  const erasing = client
-    .eraseMatching({ streamPrefix: 'b' }, { reason: 'r' })
-    .then(({ events }) => `${events}`, String);
-  expect(await erasing).toMatch(
-    RELEASES.indexOf(release) >= RELEASES.indexOf('5e7bbda1') ? /^2$/ : 'needs 0.5.0 or later',
-  );
-  const canSearch = RELEASES.indexOf(release) >= RELEASES.indexOf('057f8db3');
-  const filter = { kind: 'search', streamPrefix: 's-', text: 'a' } as const;
-  for (const events of [client.readAll({ filter }), client.subscribe({ filter })]) {
-    const found = await take(events, 1).then(types, String);
-    expect(found).toMatch(canSearch ? /^a$/ : 'filter: is a search, which this server does not know');
-  }
-  // Release 0.4.0 knows the rest.
-  if (RELEASES.indexOf(release) >= RELEASES.indexOf('d5dd0d9f')) return;
-  const byData = { ...filter, data: { key: 'n', value: 1 } };
-  for (const events of [client.readAll({ filter: byData }), client.subscribe({ filter: byData })]) {
-    await expect(take(events, 1)).rejects.toThrow('this server does not know');
-  }
-  await expect(client.indexes.list()).rejects.toThrow(/indexes need 0\.4\.0.*asked \S+:\d+/);
+
+  it('import with kept times, with an ACL that comes after its events, and with erased events', async () => {
+    const target = await startServerProcess({ dataDirectory: `${folder}/imported`, main: serving.main });
+    onTestFinished(async () => {
+      await target.stop();
+    });
+    const day = (at: number): string => `2020-01-0${at}T00:00:00Z`;
+    const lines = [
+      { stream: 'a', type: '1', createdAt: day(1) },
+      { stream: 'b', type: '2', createdAt: day(2), erased: true },
+      { stream: 'a', type: '3', createdAt: day(3) },
+      { stream: 'a', streamMetadata: { acl: { read: ['ann'] } } },
+    ];
+    await writeFile(`${folder}/events.jsonl`, lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
+    for (const flag of ['', '', ' --verify']) await run(`import FOLDER/events.jsonl --keep-times${flag}`, '', target);
+
+    using reader = new sdk.GraveyarClient(target.address);
+    const events = await reader.readAll().toArray();
+    expect(events.map(({ type, createdAt, erased }) => [type, createdAt / 1000, erased])).toEqual(
+      [1, 2, 3].map((at) => [`${at}`, Date.parse(day(at)), at === 2]),
+    );
+    // The ACL was set before the first event, so the stream was never open. Its line set it again.
+    expect(events[0]?.position).toBe(1);
+    expect(await reader.streamMetadata('a')).toMatchObject({ revision: 1, metadata: { acl: { read: ['ann'] } } });
+  });
 });

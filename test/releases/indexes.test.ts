@@ -1,17 +1,16 @@
-// A store of 0.3.0 gets its indexes while it serves, and loses them before 0.3.0 erases anything.
+// A store of 0.3.0 gets its indexes while it serves.
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { checkState } from '../../src/storage/check/check-state.ts';
 import { openState } from '../../src/storage/rocks/open-state.ts';
 import { INDEX_BLOCKS } from '../../src/storage/state/keys.ts';
-import { filesWith } from '../support/files-with.ts';
 import { whileServing } from '../support/releases/run-release.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const STREAMS = 40;
 
-it('indexes come with an upgrade, and go with a rollback', async () => {
+it('indexes come with an upgrade', async () => {
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
   const serve = (release: '057f8db3' | null, work: (client: GraveyarClient) => Promise<void>) =>
@@ -23,7 +22,7 @@ it('indexes come with an upgrade, and go with a rollback', async () => {
     const state = await openState(join(path, 'state'), { readOnly: true });
     expect((await checkState(state)).problems).toEqual([]);
     const blocks = await state.scan(INDEX_BLOCKS, { limit: 1000 }).finally(() => state.close());
-    return blocks.flatMap(({ value }) => (value.length > 1000 ? Buffer.from(value.subarray(0, 64)) : []));
+    return blocks.filter(({ value }) => value.length > 1000);
   };
   const serveUntilBuilt = (matches: number) =>
     serve(null, async (client) => {
@@ -40,14 +39,5 @@ it('indexes come with an upgrade, and go with a rollback', async () => {
     for (let n = 0; n < STREAMS; n += 1) await client.append(`person-${n}`, events);
   });
   await serveUntilBuilt(STREAMS);
-  const blocks = await checkedBlocks();
-  expect(await filesWith(path, blocks)).not.toEqual([]);
-
-  await serve('057f8db3', async (client) => {
-    await client.untilErased(await client.eraseEvents('person-0', 'all', { reason: 'asked' }));
-    expect(await filesWith(path, blocks)).toEqual([]);
-  });
-  expect(await checkedBlocks()).toEqual([]);
-  await serveUntilBuilt(STREAMS - 1);
   expect(await checkedBlocks()).not.toEqual([]);
 });

@@ -82,8 +82,7 @@ export function sdkNames(root: string, onRequired?: (owner: string, name: string
 
 /** The public RPCs, and their messages and enums with the numbers and types on the wire. */
 export async function protoNames(root: string): Promise<string[]> {
-  const [file = ''] = globSync('src/*/gen/descriptor-set.ts', { cwd: root });
-  const { descriptorSet } = (await import(join(root, file))) as { descriptorSet: string };
+  const { descriptorSet } = (await import(join(root, 'src/wire/gen/descriptor-set.ts'))) as { descriptorSet: string };
   const valuesOf = ({ name, value }: EnumDescriptorProto): string[] =>
     value.map((one) => `${name}.${one.name} = ${one.number}`);
   const fieldsOf = ({ name, field, nestedType, enumType }: DescriptorProto): string[] => [
@@ -140,9 +139,7 @@ export function metricNames(scrape: string): string[] {
   const labelled = [...scrape.matchAll(/^(graveyar_\w+)\{(.*)\}/gm)].flatMap(([, name = '', labels = '']) =>
     (labels.match(/\w+="[^"]*"/g) ?? []).map((label) => `${name}{${label.replace(/^(version|commit)=.*/, '$1')}}`),
   );
-  // Releases gave the store's totals the wrong type. Their names and values are the promise.
-  const corrected = scrape.replace(/(?<=^# TYPE graveyar_store_\w+_total )gauge$/gm, 'counter');
-  return [...(corrected.match(/(?<=^# TYPE )graveyar_.*/gm) ?? []), ...labelled];
+  return [...(scrape.match(/(?<=^# TYPE )graveyar_.*/gm) ?? []), ...labelled];
 }
 
 /** The paths of all keys in a JSON value. */

@@ -1,13 +1,12 @@
-// Every name that a release offered still exists. The lists come from the release's own code.
+// Every name of the last release still exists, or is listed here. The names come from its own code.
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import type { OperatorMetrics } from '../../operator/operator-metrics.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
-import { defined } from '../../src/lib/assert.ts';
 import { eventually } from '../support/eventually.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
-import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
 import { runCli } from '../support/run-cli.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ROOT } from '../tooling/source-tree.ts';
@@ -20,6 +19,24 @@ import {
   sdkNames,
   settingNames,
 } from './list-names.ts';
+
+/**
+ * The names that are gone, each with its members, flags and fields. The changelog has an upgrade
+ * step for each.
+ */
+const REMOVED = {
+  commands: ['graveyar cluster found'],
+  sdk: [
+    'ClusterClient.found',
+    'GraveyarClient.cluster.found',
+    'Projection',
+    'ProjectionLag',
+    'ProjectionOptions',
+    'TypedClient.projection',
+  ],
+  proto: ['Cluster/Found', 'FoundRequest', 'FoundResponse'],
+  served: ['graveyar_store_log_records_total'],
+};
 
 async function operatorMetricNames(root: string): Promise<string[]> {
   const module = (await import(join(root, 'operator/operator-metrics.ts'))) as {
@@ -104,27 +121,25 @@ async function servedNames(root: string): Promise<string[]> {
   }
 }
 
-describe.each<[string, (root: string) => string[] | Promise<string[]>, string]>([
-  ['commands and flags', commandNames, 'graveyar cluster status --json'],
-  ['settings, variables and labels', settingNames, 'OPERATOR_LEASE_NAME'],
-  ['exports of the SDK and their members', sdkNames, 'GraveyarClient.cluster.status'],
-  ['RPCs, messages and enums', protoNames, 'MemberRole.MEMBER_ROLE_LEADER = 1'],
-  ['chart values and fields of the custom resource', kubernetesNames, 'v1alpha1.status.members.role = leader'],
-  ['metrics of the operator', operatorMetricNames, 'graveyar_operator_actions_total{action="delete-pod"}'],
-  ['metrics of the server and keys of JSON output', servedNames, 'graveyar_raft_role gauge'],
-])('the %s', (_, namesOf, sample) => {
-  let current: Promise<string[]> | undefined;
-
-  it.each(RELEASES)('of %s all exist', async (release) => {
-    const promised = new Set(await namesOf(checkOutRelease(release).root));
-    expect(promised).toContain(sample);
-    const offered = new Set(await (current ??= Promise.resolve(namesOf(ROOT))));
-    expect([...promised].filter((name) => !offered.has(name))).toEqual([]);
-  });
+it.each<[string, (root: string) => string[] | Promise<string[]>, string, string[]]>([
+  ['commands and flags', commandNames, 'graveyar cluster status --json', REMOVED.commands],
+  ['settings, variables and labels', settingNames, 'OPERATOR_LEASE_NAME', []],
+  ['exports of the SDK and their members', sdkNames, 'GraveyarClient.cluster.status', REMOVED.sdk],
+  ['RPCs, messages and enums', protoNames, 'MemberRole.MEMBER_ROLE_LEADER = 1', REMOVED.proto],
+  ['chart values and fields of the custom resource', kubernetesNames, 'v1alpha1.status.members.role = leader', []],
+  ['metrics of the operator', operatorMetricNames, 'graveyar_operator_actions_total{action="delete-pod"}', []],
+  ['metrics of the server and keys of JSON output', servedNames, 'graveyar_raft_role gauge', REMOVED.served],
+])('the %s of the last release exist, except the removed ones', async (_, namesOf, sample, removed) => {
+  const promised = new Set(await namesOf(checkOutRelease(LAST_RELEASE).root));
+  expect(promised).toContain(sample);
+  const missing = promised.difference(new Set(await namesOf(ROOT)));
+  const ownerOf = (name: string): string =>
+    removed.find((one) => name.startsWith(one) && /^($|[ .({])/.test(name.slice(one.length))) ?? name;
+  expect(new Set(missing.values().map(ownerOf))).toEqual(new Set(removed));
 });
 
 it('a type of the last release has no new required field, so typed mocks still compile', () => {
-  const released = new Set(sdkNames(checkOutRelease(defined(RELEASES.at(-1), 'the last release')).root));
+  const released = new Set(sdkNames(checkOutRelease(LAST_RELEASE).root));
   const required: string[] = [];
   sdkNames(ROOT, (owner, name) => {
     if (released.has(owner)) required.push(name);

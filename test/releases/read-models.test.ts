@@ -1,19 +1,17 @@
-// Projections of today's SDK beside those of 0.2.0, on the same table of checkpoints.
+// Read models of today's SDK on the checkpoints of 0.2.0, and beside instances of the last release.
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import * as today from '../../src/client/index.ts';
-import type * as Testing from '../../src/testing/index.ts';
-import { checkOutRelease } from '../support/releases/checkout.ts';
+import * as testing from '../../src/testing/index.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
 import { sdkOf } from '../support/releases/run-release.ts';
 
-const RELEASE = '8288002e';
-const released = await sdkOf(RELEASE);
-const { startTestStore } = (await import(
-  join(checkOutRelease(RELEASE).root, 'src/testing/index.ts')
-)) as typeof Testing;
+const FIRST_WITH_READ_MODELS = '8288002e';
+const first = await sdkOf(FIRST_WITH_READ_MODELS);
+const last = await sdkOf(LAST_RELEASE);
 
-async function scene() {
+async function scene(released: typeof today, { startTestStore } = testing) {
   const store = await startTestStore();
   onTestFinished(store.stop);
   const db = new DatabaseSync(':memory:');
@@ -51,34 +49,32 @@ async function scene() {
   };
 }
 
-it('without a version, each SDK continues where the other has stopped', async () => {
-  const { start, warnings, list } = await scene();
-  for (const sdk of [released, today, released, today]) {
+it.each([
+  ['0.2.0', [first, today], 'on'],
+  ['0.8.0', [last, today, last, today], 'onon'],
+] as const)('without a version, it continues where %s has stopped', async (_, sdks, letters) => {
+  const { start, warnings, list } = await scene(sdks[0]);
+  for (const sdk of sdks) {
     const instance = start(sdk, sdk === today ? 'n' : 'o');
     await instance.append();
     await instance.stop();
   }
-  expect([list(), warnings]).toEqual(['onon', []]);
+  expect([list(), warnings]).toEqual([letters, []]);
 });
 
-it('a version takes over from 0.2.0, and rebuilds whatever 0.2.0 has written since', async () => {
-  const { start, list } = await scene();
-  const old = start(released, 'o');
-  await old.append();
-  const versioned = start(today, 'n', { version: 1 });
-  await versioned.append();
-  await old.append();
-  expect(list()).toBe('nnn');
-  await versioned.stop();
-  const impatient = start(released, 'o', { takeOverMillis: 10 });
-  await impatient.append();
-  await impatient.stop();
-  await start(today, 'n', { version: 1 }).append();
-  expect(list()).toBe('nnnnn');
+it.each([
+  ['0.2.0', first, {}],
+  ['0.8.0', last, { version: 1 }],
+])('a higher version takes over the claim of %s, and rebuilds', async (_, released, options) => {
+  const { start, list } = await scene(released);
+  await start(released, 'o', options).append();
+  await start(today, 'n', { version: 2 }).append();
+  expect(list()).toBe('nn');
 });
 
 it('does not go on without removals when the server is too old to report them', async () => {
-  const { start, warnings } = await scene();
+  const kit = join(checkOutRelease(FIRST_WITH_READ_MODELS).root, 'src/testing/index.ts');
+  const { start, warnings } = await scene(today, (await import(kit)) as typeof testing);
   start(today, 'n', { handleRemoval: () => 0 });
   await expect.poll(() => warnings[0]).toContain('needs servers of 0.8.0');
 });

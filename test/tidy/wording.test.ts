@@ -19,6 +19,7 @@ const READERS = {
     'src/storage/files/directory/platform.ts',
     'src/transfer/backup/targets/s3-requests.ts',
   ],
+  'the search only avoids repeating advice that the server has given': ['src/client/read/search.ts'],
   'the text is a name, and no sentence': ['operator/declared/user-reconciler.ts'],
   'the sought text comes from a field, or from the user': [
     'src/exit/failure.ts',

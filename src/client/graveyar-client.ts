@@ -340,7 +340,7 @@ export class GraveyarClient {
     return metadataStateOf(await this.#caller.call(EventStoreService.getStreamMetadata, request, options));
   }
 
-  /** Whether metadata with `backdated` leaves room for older events. It needs release 0.7.0. */
+  /** Whether `backdated` metadata leaves room for older events. Undefined before release 0.8.0. */
   async [BACKDATES](): Promise<boolean | undefined> {
     return (await this.#caller.call(EventStoreService.findForgetting, { streamIds: [] }, {})).backdates;
   }

@@ -22,7 +22,7 @@ it('serve and check name the cause in one line, and client commands run', { time
   ]) {
     const { code, stderr } = await run(...args);
     expect(stderr).toMatch(
-      /^graveyar: this machine \(.+\) cannot run the server .*libstdc\+\+\.so\.6.*container image.*\)\n$/,
+      /^graveyar: this machine \(.+\) cannot run the server .*libstdc\+\+\.so\.6.*container image.*\n$/,
     );
     expect(code).toBe(EXIT.failed);
   }

@@ -1,7 +1,6 @@
 /**
  * Constructs the parts of one member, each from earlier ones. Must not start anything.
  */
-import { LEVEL_0_5 } from '../domain/feature-level.ts';
 import { reclaimableBelow } from '../domain/removal/archive-checkpoint.ts';
 import { BUILD_VERSION } from '../lib/build-info.ts';
 import type { MemberInfo } from '../ports/cluster-admin.ts';
@@ -16,7 +15,6 @@ import { Handover } from './leadership/handover.ts';
 import { addressesOf } from './member-options.ts';
 import type { Beginning, MemberAddresses } from './member-options.ts';
 import { MemberContacts } from './rollback-detection/member-contacts.ts';
-import { refusalAtLevel } from './membership/feature-support.ts';
 import type { CheckedClock } from '../lib/checked-clock.ts';
 import { MemberReports } from './membership/member-report.ts';
 import { ToldVoters } from './rollback-detection/told-voters.ts';
@@ -228,7 +226,7 @@ function assembleDriver(memberParts: MemberParts) {
   const indexBuilder = assembleIndexBuilder(parts);
   const reclaimer = new Reclaimer({
     indexes: indexBuilder,
-    state: { ...state.reclaimable, hasOlderMembers: () => refusalAtLevel({ ...parts, driver }, LEVEL_0_5) !== null },
+    state: state.reclaimable,
     clock,
     report: (message, fields) => {
       logger.info(message, fields);

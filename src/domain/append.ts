@@ -142,10 +142,7 @@ export interface Append {
   readonly isSequence?: boolean;
   /** For an append of a move: the caller, unless that is an administrator. */
   readonly importer?: string;
-  /**
-   * The feature level, 4 or higher, that all members must have. Otherwise the append fails with
-   * MEMBER_OUTDATED. By default, the level follows from the streams.
-   */
+  /** The feature level that all members must have, or the append fails with MEMBER_OUTDATED. */
   readonly level?: number | undefined;
   /**
    * The store that all expected versions and the condition were read from. By default, any store is

@@ -58,8 +58,6 @@ export const limits = {
   tokensPerUser: 100,
   /** The length of a token's description. */
   tokenDescriptionBytes: 256,
-  /** The server projections while a member is older than 0.5.0. After that, memory limits them. */
-  projections: 100,
   /** The length of a server projection's name. */
   projectionNameBytes: 200,
   /** The items of one query. */

@@ -7,7 +7,6 @@
  * MEMBER_NOT_FOUND, OUTCOME_UNKNOWN (check `status` and retry), NOT_SERVING, or the signal's
  * reason.
  */
-import type { Feature } from '../domain/feature-level.ts';
 import type { ErasureWork } from '../domain/removal/erasure-work.ts';
 import type { SnapshotProgress } from '../domain/stuck-member.ts';
 import type { DiskReport, QuarantineKind, QuarantineReason } from './member-health.ts';
@@ -74,7 +73,7 @@ export interface MemberStatus extends MemberInfo {
   /** The progress of the snapshot that the member receives, by its own report. */
   readonly snapshot?: SnapshotProgress | null | undefined;
   /** The features that the member's version lacks. */
-  readonly cannotRun?: readonly Feature[];
+  readonly cannotRun?: readonly string[];
 }
 
 export interface ClusterStatus {
@@ -240,9 +239,6 @@ export interface ClusterAdmin {
    * timeouts.
    */
   transferLeadership(memberId: number | null, signal: AbortSignal): Promise<void>;
-
-  /** Tries once to take over from the leader, which may run any release. */
-  requestLeadership(): void;
 
   /**
    * Sets this member's priority until it restarts. Throws MEMBERSHIP_REFUSED if the engine has no

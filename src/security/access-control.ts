@@ -21,7 +21,7 @@ import { TrustedProxies } from './authentication/trusted-proxies.ts';
 import type { Caller, CallerCredentials } from './caller.ts';
 import { mayManage, mayUseProjection } from './decide.ts';
 import type { Rights } from './decide.ts';
-import { AccessDirectory, isBuiltIn } from './directory.ts';
+import { AccessDirectory } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
 import { ConsumerGroupGuard } from './consumer-group-guard.ts';
 import { FollowedUsers } from './followed-users.ts';
@@ -37,7 +37,7 @@ import type { OperatorToken } from './authentication/operator-token.ts';
 import { PasswordHasher } from './authentication/password-hasher.ts';
 import { NO_OWNER, ownerOf, rightsOfOwner } from './owner.ts';
 import type { Owner } from './owner.ts';
-import { matchesHidden, targetOf } from './role.ts';
+import { targetOf } from './role.ts';
 import type { AccessAction, MethodAction, ProjectionAction } from './role.ts';
 import { NO_USER_LIMITS, UserLimits } from './user-limits.ts';
 import type { ClientConnection } from './user-limits.ts';
@@ -199,15 +199,6 @@ export class AccessControl {
    */
   get problem(): string | null {
     return this.#users.problem;
-  }
-
-  /** Whether a role relies on `match-hidden`. Administrators see all streams in every release. */
-  get grantsMatchHidden(): boolean {
-    return this.#directory.roles.some((role) => !isBuiltIn(role.name) && matchesHidden(role));
-  }
-
-  get hasDefaultAcl(): boolean {
-    return this.#directory.defaults.size > 0;
   }
 
   /** Sets what is called when {@link problem} has changed. */

@@ -82,11 +82,6 @@ export const BUILT_IN_ROLES: readonly StoredRole[] = [
   { name: 'monitor', grants: [{ actions: ['cluster-read'], streams: ALL_STREAMS }] },
 ];
 
-/** Returns whether the role has `match-hidden`, which a leader of an older release would ignore. */
-export function matchesHidden({ grants }: StoredRole): boolean {
-  return grants.some(({ actions }) => actions.includes('match-hidden'));
-}
-
 /** Whether the pattern of a grant matches the stream id. */
 export function matches(pattern: string, streamId: string): boolean {
   return pattern.endsWith('*') ? streamId.startsWith(pattern.slice(0, -1)) : pattern === streamId;

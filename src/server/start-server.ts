@@ -45,7 +45,6 @@ import { PodApi } from './kubernetes/pod-api.ts';
 import { apiServerAddress } from './kubernetes/service-account.ts';
 import { LeaderContact } from './leader-contact.ts';
 import type { Stoppable } from './lifecycle.ts';
-import { watchOlderMembers } from './older-members.ts';
 import { openFilesMax, planDescriptors } from './resources/descriptor-plan.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import { refuseWithoutRoom } from './resources/room-for-append.ts';
@@ -180,8 +179,6 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info(SERVING_MESSAGE, { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
     started.stopWatching = watchStalls(registry, context);
-    const isReady = (): boolean => readiness.notReady === null;
-    started.stopComparing = watchOlderMembers({ node, pipeline, access, isReady, clock, logger });
     void reportInherited(node.store, logger);
     label?.follow(node.admin, (state) => {
       // A member that is stopping keeps the lowest priority.

@@ -22,7 +22,6 @@ export interface StartedParts {
   stopWatching?: () => void;
   stopMarking?: () => void;
   stopTruncatingAudit?: () => void;
-  stopComparing?: () => void;
   stopNoting?: () => Promise<void>;
   tls?: ServerTls;
   http?: MonitoringServer;
@@ -61,7 +60,6 @@ export async function stopParts(
   parts.stopWatching?.();
   parts.stopMarking?.();
   parts.stopTruncatingAudit?.();
-  parts.stopComparing?.();
   const steps: readonly (() => unknown)[] = [
     () => Promise.all([groups?.stop(), backups?.stop(), parts.projections?.close()]),
     () => handOver(parts, clock, graceMillis),

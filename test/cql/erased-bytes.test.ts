@@ -1,6 +1,6 @@
 // Erases events on a real database, and searches all its rows. If the test has started the
 // database, it follows docs/operating/cql.md, and searches all files too. The keyspace is
-// of the release 0e67bb42, whose server runs at first.
+// of the release 0e67bb42.
 import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import type { GraveyarClient } from '../../src/client/index.ts';
@@ -34,7 +34,6 @@ it(`leaves no erased bytes in the ${SEARCHED} of the database`, { timeout: 4 * L
   const { name: keyspace, flags: place } = await database.newKeyspace(OLD);
   const session = await database.connect(keyspace);
   const { own } = database;
-  // Reclaiming the archive's old checkpoints would shut the old server out before it starts.
   const current = await serve(MAIN, [...place, '--name', 'new', '--archive-to', archive, '--reclaim-rate', '0']);
   const { client } = current;
   const [small, large, metadata, kept] = [marker(), marker(), marker(), marker()];
@@ -44,7 +43,6 @@ it(`leaves no erased bytes in the ${SEARCHED} of the database`, { timeout: 4 * L
   const events = [padded(large), padded(kept)].map((data) => ({ type: 'large', data }));
   await client.append('person', events);
   await client.append('person', [{ type: 'small', data: small, metadata, tags: [tag] }]);
-  const old = await serve(OLD, [...place, '--name', 'old']);
   expect(await tablesWith(session, secrets)).toEqual(['log', 'chunks']);
   if (own !== null) {
     await own.node.nodetool('snapshot', keyspace);
@@ -56,14 +54,11 @@ it(`leaves no erased bytes in the ${SEARCHED} of the database`, { timeout: 4 * L
   }
   await expect.poll(() => filesWith(archive, secrets), { timeout: LONG_MILLIS }).not.toEqual([]);
 
-  // The old server hides the content, and keeps the erasure open until it is no longer listed.
   const position = await client.eraseEvents('person', [0, 2], { reason: 'request 1' });
   const sizes = async (reader: GraveyarClient): Promise<number[]> =>
     (await reader.readStream('person').toArray()).map(({ data }) => data.length);
   const remaining = [0, padded(kept).length, 0];
-  expect(await sizes(old.client)).toEqual(remaining);
-  expect(await client.cluster.erasure(position)).toMatchObject({ done: false, members: [{}, { name: 'old' }] });
-  await old.stop();
+  expect(await sizes(client)).toEqual(remaining);
   const said = await graveyar(MAIN, 'stream', 'erasure', String(position), '--wait', '--address', current.address);
   expect(said).toMatch(/and from the archive .*\nthe files of the database keep the content/);
   expect(await filesWith(archive, secrets)).toEqual([]);

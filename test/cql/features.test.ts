@@ -27,7 +27,7 @@ async function twoServers(...flags: string[]) {
   const passwordFile = `${await newFolder()}/password`;
   writeFileSync(passwordFile, ADMIN.password, { mode: 0o600 });
   const all = [...keyspace.flags, '--authentication', '--admin-password-file', passwordFile, ...flags];
-  const start = (main = MAIN): Promise<KeyspaceServer> => serve(main, all, { credentials: ADMIN });
+  const start = (): Promise<KeyspaceServer> => serve(MAIN, all, { credentials: ADMIN });
   const leader = await start();
   await untilLeading(leader);
   const follower = await start();
@@ -151,20 +151,4 @@ it('$audit has each entry of all servers once, also of a server that has stopped
   await leaveEntry(follower, 'unsent');
   await failOver();
   await expect.poll(() => entries(follower)).toEqual(['follower', 'leader', 'stopped', 'unsent']);
-});
-
-it('audit entries wait while 0.3.0 leads', async () => {
-  const { leader, follower, start } = await twoServers(...AUDIT);
-  const old = await start(OLD);
-  await follower.stop();
-  await leader.stop();
-  await untilLeading(old);
-  const upgraded = await start();
-  await leaveEntry(upgraded, 'waiting');
-  await upgraded.stop();
-  await leaveEntry(old, 'old');
-  await expect.poll(() => entries(old)).toEqual(['old']);
-  await old.stop();
-  const last = await start();
-  await expect.poll(() => entries(last)).toEqual(['old', 'waiting']);
 });

@@ -1,5 +1,5 @@
-// A keyspace of the release 0e67bb42 on a real database: its servers are replaced one by one, it
-// opens whole, and a copy moves it to the layout of a new keyspace.
+// A keyspace of the release 0e67bb42 on a real database: it opens whole after a full stop,
+// and a copy moves it to the layout of a new keyspace.
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import type { GraveyarClient } from '../../src/client/index.ts';
@@ -11,6 +11,7 @@ import { plain } from '../support/releases/run-release.ts';
 
 const OLD = checkOutRelease('0e67bb42').main;
 const TAGGED = { kind: 'query', query: { items: [{ types: ['tick'], tags: ['even'] }] } } as const;
+const ADVICE = /runs a release before 0\.7\.0.*upgrade all members to 0\.8\.0 first/;
 const FIRST = { id: randomUUID(), type: 'first' };
 
 const database = new TestDatabase();
@@ -38,24 +39,26 @@ async function seenBy(client: GraveyarClient): Promise<unknown> {
   };
 }
 
-it('serves a keyspace of 0e67bb42 beside its servers, and after them', { timeout: 900_000 }, async () => {
+it('serves a keyspace of 0e67bb42 after its servers, and not beside them', { timeout: 900_000 }, async () => {
   const earlier = await database.newKeyspace(OLD);
   const first = await serve(OLD, earlier.flags);
   await first.client.append('first', [FIRST]);
   await write(first.client, 'old');
   const written = await seenBy(first.client);
 
-  // A new server follows an old leader. Then it leads, and an old server follows it.
   await graveyar(MAIN, 'cql', 'init', ...earlier.flags);
-  const second = await serve(MAIN, [...earlier.flags, '--cql-accept-unsynced', '--reclaim-rate', '0']);
-  expect(await seenBy(second.client)).toEqual(written);
-  await write(second.client, 'forwarded');
+  const flags = [...earlier.flags, '--cql-accept-unsynced', '--reclaim-rate', '0'];
+  await expect(serve(MAIN, flags)).rejects.toThrow(ADVICE);
+  expect(await seenBy(first.client)).toEqual(written);
   await first.stop();
-  await second.client.append('led', [{ type: 'led' }]);
+  const second = await serve(MAIN, flags);
+  expect(await seenBy(second.client)).toEqual(written);
+
+  // An old server that starts later is named, and the new one keeps serving.
   const third = await serve(OLD, earlier.flags);
-  await write(third.client, 'new');
-  const mixed = await seenBy(second.client);
-  expect(await seenBy(third.client)).toEqual(mixed);
+  await expect.poll(() => JSON.stringify(second.log)).toMatch(ADVICE);
+  await write(second.client, 'new');
+  const extended = await seenBy(second.client);
   expect(await second.client.cluster.status()).toMatchObject({ role: 'leader', risks: ['unsynced-database'] });
   await expect(graveyar(MAIN, 'check', earlier.url)).rejects.toThrow('stop all its servers');
   await third.stop();
@@ -66,5 +69,5 @@ it('serves a keyspace of 0e67bb42 beside its servers, and after them', { timeout
   await expect(graveyar(OLD, 'cql', 'check', ...later.flags)).rejects.toThrow('start the newer version');
   await graveyar(MAIN, 'copy', '--from', earlier.url, '--to', later.url, '--keep-identity');
   expect(await graveyar(MAIN, 'check', later.url)).toContain('is sound');
-  expect(await seenBy((await serve(MAIN, later.flags)).client)).toEqual(mixed);
+  expect(await seenBy((await serve(MAIN, later.flags)).client)).toEqual(extended);
 });

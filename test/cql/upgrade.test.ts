@@ -1,5 +1,5 @@
-// Servers of 0.2.0 and later on a real database are replaced one by one, and then come back, while
-// a client appends. So each release leads the other, and takes over from the other.
+// On a real database, servers of the last release are replaced one by one, and then come back, while
+// a client appends. Keyspaces of earlier releases open after a full stop.
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { graveyar, serve, untilLeading } from '../support/cql/keyspace-servers.ts';
@@ -7,7 +7,7 @@ import type { KeyspaceServer } from '../support/cql/keyspace-servers.ts';
 import { TestDatabase } from '../support/cql/test-database.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { MAIN } from '../support/processes/server-process.ts';
-import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE, RELEASES } from '../support/releases/checkout.ts';
 import { plain } from '../support/releases/run-release.ts';
 
 const TAGGED = { kind: 'query', query: { items: [{ types: ['made'], tags: ['kept'] }] } } as const;
@@ -61,40 +61,56 @@ function keepAppending(servers: readonly KeyspaceServer[]): () => Promise<number
   };
 }
 
-it.each(RELEASES.slice(2))(
-  'upgrades from %s and goes back, and no append fails',
-  { timeout: 900_000 },
-  async (name) => {
-    const old = checkOutRelease(name).main;
-    const { flags, url } = await database.newKeyspace(old);
-    const ports = await freePorts(2);
-    const start = (main: string, turn: number): Promise<KeyspaceServer> =>
-      serve(main, [...flags, '--name', `server-${turn % 2}`, '--port', String(ports[turn % 2])]);
-    let leader = await start(old, 0);
+it.each(RELEASES.slice(2, -1))('a keyspace of %s opens whole after a full stop', { timeout: 900_000 }, async (name) => {
+  const { main } = checkOutRelease(name);
+  const { flags, url } = await database.newKeyspace(main);
+  const old = await serve(main, flags);
+  await write(old, 0);
+  const seen = await seenBy(old);
+  // A killed server stays listed.
+  old.kill('SIGKILL');
+  await old.exited;
+
+  const current = await serve(MAIN, flags);
+  expect(await seenBy(current)).toEqual(seen);
+  await write(current, 1);
+  expect((await seenBy(current)).streams).toHaveLength(seen.streams.length + STREAMS - 1);
+  await current.stop();
+  await expect
+    .poll(() => graveyar(MAIN, 'check', url).catch(String), { timeout: 120_000, interval: 2000 })
+    .toContain('is sound');
+});
+
+it('upgrades from the last release and goes back, and no append fails', { timeout: 900_000 }, async () => {
+  const old = checkOutRelease(LAST_RELEASE).main;
+  const { flags, url } = await database.newKeyspace(old);
+  const ports = await freePorts(2);
+  const start = (main: string, turn: number): Promise<KeyspaceServer> =>
+    serve(main, [...flags, '--name', `server-${turn % 2}`, '--port', String(ports[turn % 2])]);
+  let leader = await start(old, 0);
+  await untilLeading(leader);
+  let follower = await start(old, 1);
+  const finish = keepAppending([leader, follower]);
+  await write(follower, 0);
+  let seen = await seenBy(leader);
+
+  for (const [turn, main] of [MAIN, MAIN, old, old].entries()) {
+    expect(await leader.stop()).toMatchObject({ code: 0 });
+    leader = follower;
     await untilLeading(leader);
-    let follower = await start(old, 1);
-    const finish = keepAppending([leader, follower]);
-    await write(follower, 0);
-    let seen = await seenBy(leader);
+    follower = await start(main, turn);
+    expect(await seenBy(follower)).toEqual(seen);
+    await write(follower, turn + 1);
+    const before = seen;
+    seen = await seenBy(leader);
+    expect(seen.streams).toHaveLength(before.streams.length + STREAMS - 1);
+    expect(await seenBy(follower)).toEqual(seen);
+  }
 
-    for (const [turn, main] of [MAIN, MAIN, old, old].entries()) {
-      expect(await leader.stop()).toMatchObject({ code: 0 });
-      leader = follower;
-      await untilLeading(leader);
-      follower = await start(main, turn);
-      expect(await seenBy(follower)).toEqual(seen);
-      await write(follower, turn + 1);
-      const before = seen;
-      seen = await seenBy(leader);
-      expect(seen.streams).toHaveLength(before.streams.length + STREAMS - 1);
-      expect(await seenBy(follower)).toEqual(seen);
-    }
-
-    const acknowledged = await finish();
-    for (const server of [follower, leader]) {
-      expect(await Array.fromAsync(server.client.readStream('numbers'), (event) => event.json())).toEqual(acknowledged);
-      await server.stop();
-    }
-    expect(await graveyar(MAIN, 'check', url)).toContain('is sound');
-  },
-);
+  const acknowledged = await finish();
+  for (const server of [follower, leader]) {
+    expect(await Array.fromAsync(server.client.readStream('numbers'), (event) => event.json())).toEqual(acknowledged);
+    await server.stop();
+  }
+  expect(await graveyar(MAIN, 'check', url)).toContain('is sound');
+});

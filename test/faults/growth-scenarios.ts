@@ -10,7 +10,6 @@ import type { PageItem } from '../../src/record/removed-records.ts';
 import { checkState } from '../../src/storage/check/check-state.ts';
 import { SegmentLog } from '../../src/storage/log/segment-log/segment-log.ts';
 import { compactRanges, PIECE_BYTES_MAX } from '../../src/storage/reclaim/compact-ranges.ts';
-import { PagePass } from '../../src/storage/reclaim/page-pass.ts';
 import { writeRewrite } from '../../src/storage/reclaim/rewrite-pages.ts';
 import { localIndexStore } from '../../src/storage/indexes/local-index-store.ts';
 import { indexBlockKey, pageKey, positionOfKey } from '../../src/storage/state/keys.ts';
@@ -150,15 +149,10 @@ async function twinsWith(name: string, document: string): Promise<Twins> {
   return twins;
 }
 
-/** The stubs stay beside an older member, and go afterwards without changing any answer. */
+/** The stubs go without changing any answer. */
 export async function forgottenEventsLeaveTheStore(): Promise<void> {
   for (const [name, document, expected] of FORGETTING) {
     const twins = await twinsWith(name, document);
-    const { reclaimable, appliedEnd: end } = twins.reclaimed;
-    const besideOlder = { ...reclaimable, hasOlderMembers: () => true };
-    const pass = new PagePass(besideOlder, { next: 0, end, since: end }, { clock: twins.clock, signal: SIGNAL });
-    while (!pass.done) await pass.step();
-    ensure(stubsIn(await itemsIn(twins)).length > 30, 'older members get no gap', () => document);
     await twins.play({ kind: 'reclaim' });
     const left = stubsIn(await itemsIn(twins)).join();
     ensure(left === expected, 'the stubs do not grow with the appends', () => `${document}: ${left}`);
@@ -197,8 +191,6 @@ export async function forgottenEventsLeaveTheArchive(): Promise<void> {
     const early = await archived(new Map(), history);
     while (history.end <= 40) history.append(name);
     const archive = await archived(new Map(), history);
-    await pruneArchive(archive, { before: archive.lastTime, hasOlderMembers: true });
-    ensure(stubsIn(await storedIn(archive)).length > 30, 'older members get no gap', () => document);
     await pruneArchive(archive, { before: archive.lastTime });
     const left = stubsIn(await storedIn(archive)).join();
     ensure(left === expected, 'the stubs do not grow with the appends', () => `${document}: ${left}`);

@@ -3,16 +3,8 @@
  * throws if its promise is broken.
  */
 import assert from 'node:assert/strict';
-import { LEVEL_0_3 } from '../../src/domain/feature-level.ts';
-import { creationParts, firstCheckpoint } from '../../src/jobs/projections/records.ts';
-import type { Definition } from '../../src/jobs/projections/records.ts';
-import { systemClock } from '../../src/lib/clock.ts';
-import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
-import { NO_OWNER } from '../../src/security/owner.ts';
-import { watchOlderMembers } from '../../src/server/older-members.ts';
-import { silentLogger } from '../../src/telemetry/logger.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
-import { MemoryCluster, untilNotRefused } from '../support/cluster/memory-cluster.ts';
+import { MemoryCluster } from '../support/cluster/memory-cluster.ts';
 import { append } from '../support/events.ts';
 import { eventually } from '../support/eventually.ts';
 
@@ -74,47 +66,5 @@ export async function failedStartEnds(): Promise<void> {
     void Promise.allSettled([cluster.open('a', { kind: 'alone' })]).then(() => (hasEnded = true));
     await eventually(`the end of a start whose operation ${operation} failed`, () => hasEnded, 20_000);
     if (cluster.members.has('a')) return cluster.crash('a');
-  }
-}
-
-const PROJECTION: Definition = {
-  name: 'count',
-  id: 'count',
-  requestId: '',
-  version: 1,
-  script: 'fromAll()',
-  emit: false,
-  tracksStreams: false,
-  owner: NO_OWNER,
-};
-
-/** A leader that was rolled back below the level of projections must not stay while one exists. */
-export async function olderLeaderGivesWay(): Promise<void> {
-  // With the default election timeout, no election moves the leadership by chance.
-  const cluster = await MemoryCluster.start(['a', 'b', 'c'], { electionTicks: 100 });
-  const { signal } = new AbortController();
-  let stopWatching = (): void => undefined;
-  try {
-    const { node, name, pipeline } = await cluster.leader();
-    const start = firstCheckpoint({ isStarted: true, emptyAt: 0, erasuresEnd: 0 });
-    await pipeline.append({ streams: creationParts(PROJECTION, start).slice(0, 2), condition: null }, signal);
-    const older = name === 'b' ? 'c' : 'b';
-    await cluster.crash(older);
-    cluster.levels.set(older, LEVEL_0_3 - 1);
-    const { memberId } = (await cluster.open(older)).disk;
-    await untilNotRefused(() => node.admin.transferLeadership(memberId, signal));
-    await eventually('an older leader', () =>
-      node.admin.status().members.some(({ role, cannotRun = [] }) => role === 'leader' && cannotRun.length > 0),
-    );
-    const parts = { node, pipeline: createPipeline(node.store), clock: systemClock, logger: silentLogger };
-    stopWatching = watchOlderMembers({
-      ...parts,
-      access: { grantsMatchHidden: false, hasDefaultAcl: false },
-      isReady: () => true,
-    });
-    await eventually('a leader that can run projections', () => node.admin.leader().self, 15_000);
-  } finally {
-    stopWatching();
-    await cluster.stop();
   }
 }

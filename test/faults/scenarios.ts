@@ -18,12 +18,7 @@ import { runBadDays } from '../support/consumer-groups/bad-days.ts';
 import { runLoads } from '../support/pipeline/load-runs.ts';
 import { cqlNodes, reclaimingNode } from '../support/pipeline/load-subjects.ts';
 import { runRestores } from '../support/restore/restore-runs.ts';
-import {
-  cutOffLeaderJudgesNothing,
-  failedStartEnds,
-  olderLeaderGivesWay,
-  setBackMemberElectsNobody,
-} from './member-scenarios.ts';
+import { cutOffLeaderJudgesNothing, failedStartEnds, setBackMemberElectsNobody } from './member-scenarios.ts';
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
 import * as archive from './archive-scenarios.ts';
 import * as backup from './backup-scenarios.ts';
@@ -318,7 +313,6 @@ export const SCENARIOS = {
   'a restore answers as the original did': () => seeded(runRestores, 6),
   'a member that was set back elects nobody': setBackMemberElectsNobody,
   'a start that fails ends': failedStartEnds,
-  'an older leader gives way': olderLeaderGivesWay,
   'a leader that is cut off judges nothing': cutOffLeaderJudgesNothing,
   'time never goes back': timeNeverGoesBack,
   'leaders share the log of a CQL database': () => seeded(simulateLog, 200),

@@ -22,7 +22,7 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** Cleaning belongs to the erasures, so it must not pause with reclaiming. */
 const FLAGS = ['--segment-size=1MiB', '--disk-reserve=0', '--reclaim-rate=0'];
-const [ANN, BEN] = ['email:ann@example.com', 'email:ben@example.com'];
+const ANN = 'email:ann@example.com';
 
 const directory = await temporaryDirectory();
 const original = join(directory.path, 'original');
@@ -30,7 +30,8 @@ let erasure: number;
 
 beforeAll(async () => {
   await withRelease(original, async (client) => {
-    for (const [i, tag] of [ANN, BEN].entries()) await client.append(`person-${i}`, [{ type: 'joined', tags: [tag] }]);
+    for (const [i, tag] of [ANN, 'email:ben@example.com'].entries())
+      await client.append(`person-${i}`, [{ type: 'joined', tags: [tag] }]);
     await appendOrders(client, 0, 200);
   });
   await deepen(original);
@@ -92,16 +93,11 @@ async function runUntilDone(dataDirectory: string, position: number): Promise<vo
 }
 
 describe('a tag that 0.5.0 has erased', () => {
-  it('is in no file after the upgrade, and neither is one erased after going back', async () => {
+  it('is in no file after the upgrade', async () => {
     const path = await copyAs('upgraded');
     expect(await isDoneAtStart(path, erasure)).toBe(false);
     await runUntilDone(path, erasure);
     expect(filesWithTag(path, ANN)).toEqual([]);
-
-    const second = await eraseWithRelease(path, 'person-1', BEN);
-    expect(await isDoneAtStart(path, second)).toBe(false);
-    await runUntilDone(path, second);
-    expect(filesWithTag(path, BEN)).toEqual([]);
     expect(await runInProcess(['check', path])).toMatchObject({ code: 0 });
   });
 

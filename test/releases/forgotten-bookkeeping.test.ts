@@ -1,17 +1,17 @@
-// The stubs that 0.4.0 has left of old states disappear, and 0.4.0 still works on the result.
+// The stubs that 0.4.0 has left of old states disappear, and the last release works on the result.
 import { credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { OperationsClient } from '../../src/wire/gen/bigint/kurrent/v1/operations.ts';
 import { nth } from '../support/nth.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import { MAIN, runGraveyar } from '../support/processes/server-process.ts';
-import { checkOutRelease } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const SCRIPT = "fromCategory('cart').foreachStream().when({ $init: () => 0, $any: (n) => n + 1 })";
 const STATES = 8;
 
-it('0.4.0 continues and erases a state whose earlier versions are forgotten', async () => {
+it('the last release continues and erases a state whose earlier versions are forgotten', async () => {
   const directory = await temporaryDirectory();
   const { main } = checkOutRelease('d5dd0d9f');
   const cluster = await startCluster(directory.path, 1, { main });
@@ -51,7 +51,7 @@ it('0.4.0 continues and erases a state whose earlier versions are forgotten', as
   await client.serverProjections.create('count', SCRIPT);
   for (let total = 1; total <= STATES; total += 1) await count(total);
   const withStubs = await switchTo(MAIN);
-  expect(await switchTo(main)).toBeLessThan(withStubs);
+  expect(await switchTo(checkOutRelease(LAST_RELEASE).main)).toBeLessThan(withStubs);
 
   await count(STATES + 1);
   await client.untilErased(await client.eraseEvents('cart-1', [0], { reason: 'request' }));

@@ -1,11 +1,11 @@
-// Server projections, webhooks and Parquet folders go on after an upgrade, and after going back.
+// Server projections, webhooks and Parquet folders go on after an upgrade, and after going back
+// to the last release.
 import { writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { exported, newFolder, rowsIn, rowsOf, WHY } from '../cli/import-export/parquet/exports.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
-import { add, collected, collecting, inStatus, texts } from '../support/projections/scripts.ts';
-import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE, RELEASES } from '../support/releases/checkout.ts';
 import { whileServing } from '../support/releases/run-release.ts';
 import { SECRET } from '../support/webhooks/verify.ts';
 import { startReceiver } from '../support/webhooks/webhook-scene.ts';
@@ -25,7 +25,7 @@ it.each(RELEASES.slice(3))('a projection and a webhook of %s go on where they st
   const receiver = await startReceiver();
   const flags = ['--webhook-allow', `127.0.0.1:${receiver.port}`, '--webhook-key-file', `${path}/key`];
   const booked: unknown[] = [];
-  for (const [turn, server] of [release, null, release].entries()) {
+  for (const [turn, server] of ([release, null, LAST_RELEASE] as const).entries()) {
     await whileServing(server, { dataDirectory: `${path}/data`, flags }, async ({ address }) => {
       using client = new GraveyarClient(address);
       if (turn === 0) {
@@ -46,38 +46,6 @@ it.each(RELEASES.slice(3))('a projection and a webhook of %s go on where they st
   expect(receiver.requests).toMatchObject(
     booked.map((data) => ({ headers: { authorization: 'Bearer crm' }, events: [{ data }] })),
   );
-});
-
-it('0.3.0 finishes a sweep, uses the new states, and does not emit imported history', async () => {
-  const options = { dataDirectory: await newFolder() };
-  const keys = Array.from({ length: 1200 }, (_, n) => n);
-  await whileServing(null, options, async ({ address }) => {
-    using client = new GraveyarClient(address);
-    const projections = client.serverProjections;
-    const emitFrom = (await add(client, 'in', ...keys)) + 1;
-    // The fault keeps this projection within its history.
-    const script = collecting('fromStream("in")', 'emit("out", "T", {}); if (e.data.v === 1) throw new Error("no")');
-    await projections.create('imported', script, { emit: true, stopped: true });
-    await projections.update('imported', { emitFrom });
-    await projections.start('imported');
-    await inStatus(client, 'imported', 'faulted');
-    await projections.create('wide', collecting('fromStream("in").partitionBy((e) => `p${e.data.v}`)'));
-    await collected(client, 'wide');
-    await add(client, 'few', 7);
-    await projections.update('wide', { script: collecting('fromStream("few").partitionBy(() => "p7")'), reset: true });
-    await collected(client, 'wide');
-  });
-  await whileServing('057f8db3', options, async ({ address }) => {
-    using client = new GraveyarClient(address);
-    const projections = client.serverProjections;
-    await add(client, 'few', 8);
-    expect([await collected(client, 'wide', 'p7'), await collected(client, 'wide', 'p8')]).toEqual([[7, 8], undefined]);
-    await expect.poll(() => projections.list()).toMatchObject([{ status: 'stopped' }, { status: 'running' }]);
-    const filter = { kind: 'type-prefix', prefix: '$projection-state' } as const;
-    expect(await client.readAll({ filter, includeSystem: true }).toArray()).toHaveLength(2);
-    expect(await texts(client, 'out')).toEqual([]);
-    await expect(projections.update('imported', { emitFrom: 1 })).rejects.toThrow('without emitFrom');
-  });
 });
 
 it.each(RELEASES.slice(3))('a Parquet folder of %s gets later events and erasures', async (release) => {

@@ -1,4 +1,4 @@
-// 0.7.0 reads our small files, although it does not know their checksums, and we read its files.
+// We read the small files of 0.7.0, which have no checksums, and the last release reads ours.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
@@ -7,7 +7,8 @@ import type * as Repair from '../../src/cluster/self-repair.ts';
 import { silentLogger } from '../../src/telemetry/logger.ts';
 import type * as Copy from '../../src/transfer/copy/ports.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
-import { checkOutRelease } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
+import type { ReleaseName } from '../support/releases/checkout.ts';
 import { whileServing } from '../support/releases/run-release.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ROOT } from '../tooling/source-tree.ts';
@@ -15,7 +16,7 @@ import { ROOT } from '../tooling/source-tree.ts';
 const directory = await temporaryDirectory();
 afterAll(() => directory.remove());
 
-async function codeOf(release: 'f37e2640' | null): Promise<typeof Records & typeof Repair & typeof Copy> {
+async function codeOf(release: ReleaseName | null): Promise<typeof Records & typeof Repair & typeof Copy> {
   const root = release === null ? ROOT : checkOutRelease(release).root;
   const files = ['cluster/rollback-detection/peer-records', 'cluster/self-repair', 'transfer/copy/ports'];
   const modules: unknown[] = await Promise.all(files.map((file) => import(`${root}/src/${file}.ts`)));
@@ -23,7 +24,7 @@ async function codeOf(release: 'f37e2640' | null): Promise<typeof Records & type
 }
 
 describe.each([
-  [null, 'f37e2640'],
+  [null, LAST_RELEASE],
   ['f37e2640', null],
 ] as const)('written by %s and read by %s', (writer, reader) => {
   it('peers.json, rejoin.json and copy.json', async () => {

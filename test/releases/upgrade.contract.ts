@@ -1,10 +1,10 @@
 // Clusters of a release become clusters of this checkout, and keep every acknowledged event.
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
 import { BUILD, BUILD_VERSION } from '../../src/lib/build-info.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import type { ClusterNode, ClusterProcesses } from '../support/processes/cluster-processes.ts';
 import { MAIN } from '../support/processes/server-process.ts';
-import { checkOutRelease } from '../support/releases/checkout.ts';
+import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';
 import type { ReleaseName } from '../support/releases/checkout.ts';
 import { runCli } from '../support/run-cli.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -46,20 +46,10 @@ async function versionsOf({ nodes }: ClusterProcesses): Promise<string[]> {
   return stdout.match(/(?<=^node-\d .* )\S+$/gm) ?? [];
 }
 
-/** The version that `cluster status` shows for each release. */
-const SHOWN = {
-  '0e67bb42': 'unknown',
-  '8288002e': '0.2.0',
-  '057f8db3': '0.3.0',
-  d5dd0d9f: '0.4.0',
-  '5e7bbda1': '0.5.0',
-  '24eac4b2': '0.6.0',
-  f37e2640: '0.7.0',
-  '5ead360f': '0.8.0',
-};
-
-async function upgradeOneByOne(release: keyof typeof SHOWN): Promise<void> {
-  const cluster = await clusterOf(release);
+/** Upgrades under load. Before the last member, the first goes back and is upgraded again. */
+export async function upgradeOneByOne(): Promise<void> {
+  const cluster = await clusterOf(LAST_RELEASE);
+  const old = checkOutRelease(LAST_RELEASE).main;
   const client = cluster.client();
   const acknowledged: number[] = [];
   const failures: unknown[] = [];
@@ -77,14 +67,21 @@ async function upgradeOneByOne(release: keyof typeof SHOWN): Promise<void> {
     expect(failures).toEqual([]);
   };
 
-  for (const node of cluster.nodes) {
+  for (const [at, program] of [
+    [0, MAIN],
+    [1, MAIN],
+    [0, old],
+    [0, MAIN],
+    [2, MAIN],
+  ] as const) {
+    const node = nth(cluster.nodes, at);
     await goOn();
-    await restart(node);
+    await restart(node, program);
     await cluster.leader((members) => members.every(({ healthy }) => healthy === true));
-    // Old followers must also apply what a new leader writes.
+    // Each release must also apply what a leader of the other writes.
     const upgraded = (await client.cluster.members()).find(({ name }) => name === node.name);
     await client.cluster.transferLeadership(upgraded?.id ?? null);
-    const versions = cluster.nodes.map(({ main }) => (main === MAIN ? BUILD_VERSION : SHOWN[release]));
+    const versions = cluster.nodes.map(({ main }) => (main === MAIN ? BUILD_VERSION : '0.8.0'));
     await expect.poll(() => versionsOf(cluster)).toEqual(versions);
   }
   await goOn();
@@ -97,10 +94,4 @@ async function upgradeOneByOne(release: keyof typeof SHOWN): Promise<void> {
   expect(await process?.serving).toMatchObject(BUILD);
   const metrics = await (await fetch(`${process?.metricsUrl ?? ''}/metrics`)).text();
   expect(metrics).toContain(`graveyar_build_info{version="${BUILD.version}",commit="${BUILD.commit}"} 1`);
-}
-
-/** Defines the test for these releases. Members of the first release cannot talk to ours. */
-export function upgradeContract(releases: readonly ReleaseName[]): void {
-  const later = releases.filter((release) => release !== '5c81a1b');
-  it.each(later)('upgrades the members of %s one by one, and no append fails', upgradeOneByOne);
 }

@@ -50,7 +50,7 @@ export class Inbox implements MessageReceiver {
 
   receive(message: Message, sender: number): void {
     const { loop, node, role, records } = this.#parts;
-    if (loop.stopped || this.#isWithoutRoom(message)) return;
+    if (loop.stopped || records.isTooOld(sender) || this.#isWithoutRoom(message)) return;
     let refusal = refuseMessage(message, sender, node) ?? this.#refuseData(message);
     if (refusal === null) {
       if (!mayTake(message, this.#parts, role.term, role.commitIndex)) return;
@@ -110,8 +110,9 @@ export class Inbox implements MessageReceiver {
    * member belongs to, or is being added to. Throws MEMBERSHIP_REFUSED, with the reason.
    */
   checkSnapshot(message: Message, sender: number, clusterId: string | null): SnapshotFacts {
-    const { node, quarantine, votes } = this.#parts;
+    const { node, quarantine, votes, records } = this.#parts;
     if (!quarantine.hasSoundLog) quarantine.assertServing();
+    if (records.isTooOld(sender)) throw membershipRefused('the release of the sender is too old');
     if (!votes.attested) throw notServing('other members have not attested the start of this member yet');
     let decision = checkSnapshot(message, sender, node, clusterId);
     if ('facts' in decision) {

@@ -75,9 +75,10 @@ export class RaftDriver {
     const reads = new ReadIndex(id, Math.floor(random() * READ_SALTS));
     const barrier = new ConfChangeBarrier(node, role);
     const followers = new FollowerActivity(node, role, clock, settings);
-    const { votes, records, quarantine, disk } = parts;
+    const { votes, records, quarantine, disk, transport } = parts;
     const loop = new ReadyLoop({
       ...parts,
+      send: (messages) => transport?.send(messages.filter(({ to }) => !records.isTooOld(to))),
       isStalled: () => this.storageStalledMillis > this.electionMillis / 2,
       node,
       role,

@@ -54,6 +54,8 @@ export interface ReadyLoopParts extends DriverParts {
   readonly barrier: ConfChangeBarrier;
   /** Whether this member's storage stalls, so that it should start no election. */
   readonly isStalled: () => boolean;
+  /** Sends messages to other members. */
+  readonly send: (messages: readonly Message[]) => void;
 }
 
 export class ReadyLoop {
@@ -72,7 +74,7 @@ export class ReadyLoop {
   constructor(parts: ReadyLoopParts) {
     this.#parts = parts;
     this.#node = parts.node;
-    this.#notices = new CommitNotices(parts.clock, parts.transport);
+    this.#notices = new CommitNotices(parts.clock, parts);
     parts.log.onLoad({
       loaded: () => this.input((node) => node.entriesLoaded()),
       failed: (error) => parts.failure.raise(error),
@@ -255,9 +257,9 @@ export class ReadyLoop {
    */
   #release(responses: readonly Message[]): void {
     if (this.stopped) return;
-    const { id, transport } = this.#parts;
+    const { id, send } = this.#parts;
     const remote = responses.filter(({ to }) => to !== id);
-    if (remote.length > 0) transport?.send(remote);
+    if (remote.length > 0) send(remote);
     try {
       for (const response of responses) if (response.to === id) this.#node.step(response);
     } catch (error) {

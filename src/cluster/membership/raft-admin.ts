@@ -17,7 +17,6 @@ import { counted } from '../../lib/text/quantities.ts';
 import { ConfChangeType } from '../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../rollback-detection/peer-records.ts';
 import type { Handover } from '../leadership/handover.ts';
-import { LOWEST_PRIORITY } from '../leadership/successor.ts';
 import { transferLeadershipTo } from '../leadership/transfer.ts';
 import type { StuckDetector } from '../stuck-detector.ts';
 import type { Bootstrap } from './joining/bootstrap.ts';
@@ -227,10 +226,6 @@ export class RaftAdmin implements ClusterAdmin {
     if (target === driver.id) return;
     if (target === null) throw membershipRefused('no other voter answers');
     await transferLeadershipTo(this.#parts, target, signal);
-  }
-
-  requestLeadership(): void {
-    if (this.#parts.handover.priority !== LOWEST_PRIORITY) this.#driver.transferLeadership(this.#driver.id);
   }
 
   setPriority(priority: number): void {

@@ -18,7 +18,7 @@ import type { Logger } from '../../telemetry/logger.ts';
 import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import type { GuestRequest, GuestResponse, Purpose } from '../../wire/gen/graveyar/raft/v1/peer.ts';
 import { FrameConnection } from './frames/frame-connection.ts';
-import { FIRST_RELEASE_ADVICE, FrameError, HttpError } from './frames/frame.ts';
+import { FrameError, HttpError } from './frames/frame.ts';
 import { greet, WithoutCluster } from './handshake/greeting.ts';
 import { answerToGuest } from './guest-requests.ts';
 import { GUEST_PAYLOAD_MAX, HANDSHAKE_MILLIS } from './limits.ts';
@@ -147,9 +147,7 @@ export class Connector {
 /** A frame error means that something other than a member listens there. */
 function explain(error: unknown): Error {
   if (error instanceof HttpError) {
-    return refused(
-      `the process there speaks gRPC: it is an old member, or this is its port for clients; ${FIRST_RELEASE_ADVICE}`,
-    );
+    return refused('the process there speaks gRPC: this is its port for clients');
   }
   if (error instanceof FrameError) return refused('this is not a peer port');
   return error instanceof Error ? error : new Error(String(error));

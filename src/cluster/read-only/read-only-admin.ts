@@ -53,7 +53,6 @@ export function readOnlyAdmin(parts: ReadOnlyAdminParts): ClusterAdmin {
     replace: refuse,
     transferLeadership: refuse,
     // The only voter already leads, so there is nothing to request.
-    requestLeadership: () => undefined,
     setPriority: () => undefined,
     reclaim: () => {
       throw membershipRefused(reason);

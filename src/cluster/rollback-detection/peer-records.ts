@@ -8,7 +8,7 @@
  * one record is enough to quarantine a member. Must not know how the records are judged.
  */
 import * as z from 'zod';
-import { FIRST_LEVEL } from '../../domain/feature-level.ts';
+import { FEATURE_LEVEL_MIN, FIRST_LEVEL } from '../../domain/feature-level.ts';
 import type { Message } from '../../raft/messages.ts';
 import { MessageType } from '../../raft/messages.ts';
 import { decodeChecked, encodeChecked } from '../../lib/text/checked-json.ts';
@@ -30,7 +30,7 @@ const FILE = z.object({
         generation: COUNT,
         startId: z.string(),
         acknowledged: z.object({ term: COUNT, index: COUNT }),
-        /** Older versions do not write it. */
+        /** The first release does not write it. */
         featureLevel: z.int().positive().default(FIRST_LEVEL),
       }),
     )
@@ -110,6 +110,11 @@ export class PeerRecords {
    */
   levelOf(id: number): number | null {
     return this.#levels.get(id) ?? null;
+  }
+
+  /** Whether the member last reported a level with which it must get and give no Raft message. */
+  isTooOld(id: number): boolean {
+    return (this.#levels.get(id) ?? FEATURE_LEVEL_MIN) < FEATURE_LEVEL_MIN;
   }
 
   noteLevel(id: number, level: number): void {

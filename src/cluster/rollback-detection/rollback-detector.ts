@@ -6,6 +6,7 @@
  * The README.md in this folder explains why this is safe.
  */
 import { isStoreError, StoreError } from '../../domain/errors.ts';
+import { memberTooOld } from '../../domain/feature-level.ts';
 import { subcodeOf } from '../../domain/subcode.ts';
 import { delay } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
@@ -72,6 +73,7 @@ export class RollbackDetector {
   /** The members of the last configuration in force. */
   #members: ReadonlySet<number> = new Set();
   #hasRecovered = false;
+  #hasTakenPart = false;
   /** Since when other members report another process with this member's id. Null: they do not. */
   #conflictSince: number | null = null;
 
@@ -118,6 +120,7 @@ export class RollbackDetector {
   /** See `AttestationService`. A member that asks to rejoin gets its invitation from `inviter`. */
   async attest(from: number, request: Uint8Array, inviter: Inviter): Promise<Uint8Array> {
     const other = decodeAttestation(request);
+    this.#checkLevel(from, other);
     this.#parts.contacts.asked(from);
     this.#take(from, other);
     if (other.recognised) await this.#parts.records.remember(from, other);
@@ -212,6 +215,7 @@ export class RollbackDetector {
       );
       this.#conflictSince = null;
       const answer = decodeAttestation(bytes);
+      this.#checkLevel(id, answer);
       if (answer.clockMicros !== undefined) clock.take(id, answer.clockMicros);
       clock.compare(driver.configuration.confState.voters);
       contacts.answered(id, [...answer.voters, ...answer.votersOutgoing]);
@@ -223,13 +227,26 @@ export class RollbackDetector {
     }
   }
 
+  /**
+   * Throws if the member's release is too old, so that neither attests the other. That also ends
+   * this member, unless it has begun to take part.
+   */
+  #checkLevel(id: number, other: Attestation): void {
+    const { driver, records, reports, failure } = this.#parts;
+    records.noteLevel(id, other.featureLevel);
+    if (!records.isTooOld(id)) return;
+    reports.take(id, other);
+    const error = memberTooOld(id, driver.configuration.members.find((member) => member.id === id)?.name ?? String(id));
+    if (!this.#hasTakenPart) failure.raise(error);
+    throw error;
+  }
+
   /** Handles what another member sent, as a request or as an answer. */
   #take(id: number, other: Attestation): void {
-    const { records, reports, told } = this.#parts;
+    const { reports, told } = this.#parts;
     told.take({ index: other.applied.index, voters: other.voters, votersOutgoing: other.votersOutgoing });
     if (!this.#parts.votes.attested) this.#askAll();
     reports.take(id, other);
-    records.noteLevel(id, other.featureLevel);
     this.#judgeOwnStart(id, other);
     // Before, the configuration may lack voters, and this member would seem to be the only one.
     if (this.#review.isRecovered) this.#histories.judge(id, other);
@@ -265,7 +282,9 @@ export class RollbackDetector {
 
   /** Returns whether this member takes part from now on. */
   #decide(): boolean {
-    return this.#conflictSince === null && this.#review.decide();
+    const begins = this.#conflictSince === null && this.#review.decide();
+    this.#hasTakenPart ||= begins;
+    return begins;
   }
 
   #own(receiver: number): Attestation {

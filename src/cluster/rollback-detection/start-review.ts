@@ -97,7 +97,8 @@ export class StartReview {
     const isInGracePeriod = now - this.#majoritySince < graceMillis;
     if (isInGracePeriod && !configurations.every((each) => isEverybody(each, answered))) return false;
     this.#leaderSeenAt = now;
-    const term = Math.min(this.#highestTerm(), driver.term + TERM_JUMP_MAX);
+    const highestTerm = Math.max(0, ...this.#answers.values().map((answer) => answer.term));
+    const term = Math.min(highestTerm, driver.term + TERM_JUMP_MAX);
     votes.grant(this.#longestLog(), term);
     // This member may have voted in that term, so it must not campaign in it or an earlier one.
     driver.raiseTerm(term);
@@ -129,12 +130,5 @@ export class StartReview {
       if (logEnd !== undefined && (longest === null || isBehind(longest, logEnd))) longest = logEnd;
     }
     return longest;
-  }
-
-  /** Members of earlier versions report only the term of their last entry. */
-  #highestTerm(): number {
-    let highest = 0;
-    for (const { term, logEnd } of this.#answers.values()) highest = Math.max(highest, term, logEnd.term);
-    return highest;
   }
 }

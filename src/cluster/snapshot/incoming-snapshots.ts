@@ -20,7 +20,7 @@ import { corruption } from '../../record/corruption.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
 import { decodeItemGroup } from '../../record/group.ts';
 import { StoredRecord } from '../../record/record.ts';
-import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -125,7 +125,7 @@ export class IncomingSnapshots implements SnapshotTarget {
       take: async (chunk) => {
         this.#assertCurrent(receiver);
         this.#assertRoom();
-        const next = await this.#take(chunk, message.snapshot?.index ?? 0, newest);
+        const next = await this.#take(chunk, newest);
         if (next > begin) pending.advancedAt = this.#now;
         this.#forecast.note(end - next, message);
         return next;
@@ -160,7 +160,6 @@ export class IncomingSnapshots implements SnapshotTarget {
 
   async #take(
     { firstPosition, endPosition, bytes, crc, consistentFrom }: SnapshotChunk,
-    snapshotIndex: number,
     newest: StoredRecord | null,
   ): Promise<number> {
     const { applier } = this.#driver;
@@ -176,10 +175,7 @@ export class IncomingSnapshots implements SnapshotTarget {
     if (firstPosition > applier.appliedEnd) {
       throw corruption(what, `they leave a hole after ${applier.appliedEnd}`);
     }
-    // Earlier versions do not send `consistentFrom`.
-    const isWhole = recordsIn(group.appends).length === group.appends.length;
-    const from = isWhole ? consistentFrom : Math.max(consistentFrom, snapshotIndex);
-    if (end > applier.appliedEnd) await applier.applyRecords(group, from);
+    if (end > applier.appliedEnd) await applier.applyRecords(group, consistentFrom);
     return applier.appliedEnd;
   }
 

@@ -41,8 +41,6 @@ export interface ErasureRequest extends Omit<Erasure, 'ranges'> {
 /** The metadata of an `$erasure` event. */
 interface ErasureOrigin {
   readonly requestedBy: string;
-  /** Only 0.5.0 reads this. */
-  readonly bySelection?: true;
   /** The end of the store when the selection began. It tells two requests apart. */
   readonly beganAt?: number;
 }

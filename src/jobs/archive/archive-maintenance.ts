@@ -1,11 +1,9 @@
 /**
  * The work on an open archive besides appending: erasing, merging and pruning, one at a time.
  */
-import { LEVEL_0_5 } from '../../domain/feature-level.ts';
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { isNear, offsetOf, STEADY_MILLIS, AHEAD_MICROS } from '../../lib/checked-clock.ts';
-import type { Store } from '../../ports/store.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { carryOutErasures } from '../../transfer/backup/maintenance/erase-content.ts';
@@ -22,7 +20,6 @@ const DAY_MILLIS = 86_400_000;
 const STREAM_BYTES = 1_200;
 
 export interface MaintenanceParts {
-  readonly store: Pick<Store, 'refusalAtLevel'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly fileBytes: number;
@@ -96,8 +93,7 @@ export class ArchiveMaintenance {
     if (now - last < 1000 * pauseMillis) return;
     const before = Math.min(now, this.#archive.lastTime) - 1000 * keepMillis;
     const streamsMax = Math.ceil(memoryBytes / STREAM_BYTES);
-    const hasOlderMembers = this.#parts.store.refusalAtLevel(LEVEL_0_5) !== null;
-    const options = { before, streamsMax, fileBytes, hasOlderMembers };
+    const options = { before, streamsMax, fileBytes };
     const { position, freedBytes, warnings } = await pruneArchive(this.#archive, options);
     this.prunedAt = now;
     // Pruning also carries out the erasures that are due.

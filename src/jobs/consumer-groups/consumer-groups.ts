@@ -197,7 +197,7 @@ export class ConsumerGroups {
     return webhooks.configure(change, webhook, caller);
   }
 
-  /** Stops or starts the deliveries. Rejects with GROUP_NOT_FOUND and MEMBER_OUTDATED. */
+  /** Stops or starts the deliveries. Rejects with GROUP_NOT_FOUND. */
   async setStopped(name: string, isStopped: boolean, check?: GroupCheck): Promise<void> {
     const directory = await this.#job.current();
     await this.#changing(directory, directory.setStopped(name, isStopped, check));

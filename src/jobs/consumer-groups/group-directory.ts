@@ -13,14 +13,10 @@ import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupSettings, LastCheckpoint } from '../../domain/consumer-group.ts';
 import { groupChanged, groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
-import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5, LEVEL_0_7 } from '../../domain/feature-level.ts';
-import type { Feature } from '../../domain/feature-level.ts';
-import { needsNameList } from '../../domain/query/pattern.ts';
 import { keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { assert } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
-import type { Store } from '../../ports/store.ts';
 import { noneMissed } from './delay/missed-events.ts';
 import type { GroupParts } from './group-runner.ts';
 import { storeParkings } from './imported-parkings.ts';
@@ -67,7 +63,6 @@ export type GroupCheck = (definition: GroupDefinition) => Promise<void>;
 /** `webhooks` is null if they are off. */
 export type DirectoryParts = GroupParts & {
   readonly webhooks: GroupWebhooks | null;
-  readonly store: Pick<Store, 'refusalAtLevel'>;
 };
 
 export class GroupDirectory implements JobInstance {
@@ -200,8 +195,6 @@ export class GroupDirectory implements JobInstance {
       const group = await this.find(request.name, check);
       const { seek, webhook = null, startsAfter } = group.definition;
       if (seek?.id === request.id) return seek.outcome;
-      const refusal = this.#parts.store.refusalAtLevel(LEVEL_0_7);
-      if (refusal !== null) throw refusal;
       let plan = await planSeek(this.#parts, group, request, this.signal);
       const { outcome } = plan.update.seek;
       if (webhook !== null && (outcome.after ?? -1) < (startsAfter ?? -1)) await checkPush?.(group.definition);
@@ -319,11 +312,9 @@ export class GroupDirectory implements JobInstance {
     const part: StreamAppend = { streamId: GROUPS_STREAM, events: [changeEvent(change)], expectedVersion };
     const changed: Pick<GroupDefinition, 'name'> & Partial<UpdatedGroup> =
       change.kind === 'created' ? change.definition : change;
-    const { name, webhook = null } = changed;
-    const ofCreation = change.kind === 'created' ? creationLevel(change.definition) : undefined;
-    const level = isSteered(changed) ? LEVEL_0_7 : (ofCreation ?? (webhook === null ? undefined : LEVEL_0_3));
+    const { name } = changed;
     const before = this.#groups.get(name);
-    const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null, level }, this.signal);
+    const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null }, this.signal);
     this.#revision = result?.lastRevision ?? this.#revision;
     this.#apply(change);
     if (changed.isStopped === undefined) (before ?? this.get(name)).push(this.#parts.webhooks);
@@ -363,51 +354,8 @@ export class GroupDirectory implements JobInstance {
   }
 }
 
-/** Returns the features that the existing consumer groups use. It works on every member. */
-export async function featuresOfGroups(pipeline: EventPipeline, signal: AbortSignal): Promise<Feature[]> {
-  const groups = new Map<string, GroupDefinition>();
-  for await (const event of streamEvents(pipeline, GROUPS_STREAM, signal)) {
-    const change = readChange(event);
-    if (change === null) continue;
-    if (change.kind === 'created') groups.set(change.definition.name, change.definition);
-    else if (change.kind === 'deleted') groups.delete(change.name);
-    else {
-      const before = groups.get(change.name);
-      if (before !== undefined) groups.set(change.name, { ...before, ...change });
-    }
-  }
-  const definitions = [...groups.values()];
-  const features: Feature[] = [];
-  if (definitions.some(({ webhook = null }) => webhook !== null)) features.push('webhooks');
-  if (definitions.some(hasLongFilter)) features.push('long filters of consumer groups');
-  if (definitions.some(hasMoreLookAheads)) features.push('look-aheads in filters of persistent subscriptions');
-  if (definitions.some(hasDelay)) features.push('consumer groups with a delay');
-  if (definitions.some(isSteered)) features.push('stops and seeks of consumer groups');
-  return features;
-}
-
-/** The feature level that a leader needs for the filter and the delay, if they need any. */
-function creationLevel(definition: GroupDefinition): number | undefined {
-  if (hasMoreLookAheads(definition) || hasDelay(definition)) return LEVEL_0_5;
-  return hasLongFilter(definition) ? LEVEL_0_4 : undefined;
-}
-
-function isSteered({ isStopped, seek }: Partial<UpdatedGroup>): boolean {
-  return isStopped === true || seek !== undefined;
-}
-
 function hasDelay({ settings }: GroupDefinition): boolean {
   return settings.delayMillis !== undefined;
-}
-
-function hasMoreLookAheads({ source }: GroupDefinition): boolean {
-  return source.kind === 'all' && source.filter?.moreLookAheads === true;
-}
-
-/** Whether the filter lists more names than releases before 0.4.0 can run. */
-function hasLongFilter({ source }: GroupDefinition): boolean {
-  const filter = source.kind === 'all' ? source.filter : null;
-  return filter !== null && 'pattern' in filter && needsNameList(filter.pattern);
 }
 
 /** Estimated memory of a consumer group that does not run. */

@@ -7,8 +7,6 @@
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
-import { limits } from '../../domain/limits.ts';
 import type { ServerProjectionTrial } from '../../domain/projection-trial.ts';
 import type { RemovedOutput } from '../../domain/removal/erasure-advice.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
@@ -111,17 +109,14 @@ export class Directory implements JobInstance {
         throw projectionError('PROJECTION_EXISTS', name, predicate);
       }
       // A new leader may not have loaded all scripts yet, and must keep room for them.
-      const count = this.runners.length;
-      this.parts.sandbox.checkRoom(count, SPARE_SCRIPTS);
+      this.parts.sandbox.checkRoom(this.runners.length, SPARE_SCRIPTS);
       const definition = { ...given, id: randomUUID(), version: 0 };
-      const levelOfRules = given.kurrentRules === true ? LEVEL_0_4 : LEVEL_0_3;
-      const level = count < limits.projections ? levelOfRules : LEVEL_0_5;
       await this.#withScript(definition, async (script) => {
         const erasuresEnd = await this.#readErasuresEnd();
         const repeats = given.emit && (await oldestOutput(this.parts.store, name)) !== null;
         const first = firstCheckpoint({ isStarted, erasuresEnd, emptyAt: this.parts.store.appliedEnd });
         const checkpoint = { ...first, warnings: repeats ? ['earlier-output'] : [] };
-        const [revision] = await writeFenced(this.parts, name, creationParts(definition, checkpoint), level);
+        const [revision] = await writeFenced(this.parts, name, creationParts(definition, checkpoint));
         await this.#add({ definition, checkpoint, revision: defined(revision, 'a revision') }, script);
       });
     });

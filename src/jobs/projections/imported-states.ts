@@ -6,7 +6,6 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../domain/append.ts';
-import { LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
 import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { IMPORT_STEP, projectionError } from '../../domain/server-projection.ts';
@@ -136,7 +135,7 @@ export async function appendResults({ results }: ServerProjectionImport, target:
   }
   // A sequence ends before a refused part, and the next call then rejects with the reason.
   for (let done = 0; done < parts.length;) {
-    const sequence = { streams: parts.slice(done), condition: null, isSequence: true, level: LEVEL_0_5 };
+    const sequence = { streams: parts.slice(done), condition: null, isSequence: true };
     done += (await pipeline.append(sequence, signal)).length;
   }
 }

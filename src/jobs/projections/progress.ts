@@ -29,7 +29,6 @@ const REFUSALS = new Set<ErrorCode>([
   'OVERLOADED',
   'DISK_FULL',
   'NOT_SERVING',
-  'MEMBER_OUTDATED',
   'STREAM_TOMBSTONED',
   'WRONG_EXPECTED_VERSION',
 ]);
@@ -47,12 +46,11 @@ export async function writeFenced(
   { pipeline, store, signal, discard }: WriteParts,
   name: string,
   streams: readonly StreamAppend[],
-  level?: number,
 ): Promise<number[]> {
   let results: readonly AppendResult[] | undefined;
   try {
     signal.throwIfAborted();
-    results = await pipeline.append({ streams, condition: null, level }, signal);
+    results = await pipeline.append({ streams, condition: null }, signal);
     await store.waitForApplied(defined(results.at(-1), 'a result').lastPosition + 1, signal);
     return results.map(({ lastRevision }) => lastRevision);
   } catch (error) {
@@ -94,11 +92,10 @@ export class Progress {
     change: Partial<Checkpoint>,
     others: readonly StreamAppend[] = [],
     onStored?: (revisions: readonly number[]) => void,
-    level?: number,
   ): Promise<void> {
     const next = { ...this.#current, ...change };
     const streams = [checkpointPart(this.#name, next, this.#fence), ...others];
-    const [revision, ...revisions] = await writeFenced(this.#parts, this.#name, streams, level);
+    const [revision, ...revisions] = await writeFenced(this.#parts, this.#name, streams);
     this.#revision = defined(revision, 'the revision of the checkpoint');
     onStored?.(revisions);
     this.#stored = next;

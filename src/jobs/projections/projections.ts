@@ -5,7 +5,6 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { beyondEnd } from '../../domain/beyond-end.ts';
-import { LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { trialLimits } from '../../domain/projection-trial.ts';
 import type { ServerProjectionTrial } from '../../domain/projection-trial.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
@@ -65,10 +64,7 @@ export interface ProjectionCall {
   readonly guard: ProjectionGuard | null;
 }
 
-export interface NewProjection extends Pick<
-  Definition,
-  'name' | 'script' | 'emit' | 'kurrentRules' | 'lacksKurrentRules'
-> {
+export interface NewProjection extends Pick<Definition, 'name' | 'script' | 'emit' | 'kurrentRules'> {
   readonly stopped: boolean;
   /** A UUID by which a repeated request is recognized. */
   readonly id?: string;
@@ -134,14 +130,11 @@ export class Projections {
   /** Rejects with PROJECTION_EXISTS, and with INVALID_ARGUMENT for a script that cannot run. */
   async create(projection: NewProjection, call: ProjectionCall): Promise<void> {
     const { name, script, emit, stopped, id = '', tracksStreams = false } = projection;
-    const { kurrentRules = false, lacksKurrentRules = false } = projection;
+    const { kurrentRules = false } = projection;
     const requestId = id === '' ? randomUUID() : validateEventId(id, () => 'id');
     const directory = await this.#directoryFor('projection-admin', name, call);
     const owner = call.guard?.owner() ?? NO_OWNER;
-    await directory.create(
-      { name, script, emit, requestId, tracksStreams, kurrentRules, lacksKurrentRules, owner },
-      !stopped,
-    );
+    await directory.create({ name, script, emit, requestId, tracksStreams, kurrentRules, owner }, !stopped);
   }
 
   /** Runs a script as a new projection of the caller would, and stores nothing. */
@@ -341,7 +334,6 @@ export class Projections {
       recent: new RecentAppends(memory / 8),
       turns: new Turns(Math.max(2, Math.floor(memory / 2 / STEP_BYTES)), parts.clock),
       refuseEvents: () => store.refuseAppend(0, 'events'),
-      mayTruncate: () => store.refusalAtLevel(LEVEL_0_5) === null,
       refuseClearing: () => store.refuseErasure(CLEARING_SHARE),
     });
     if (!signal.aborted) this.#started = directory;

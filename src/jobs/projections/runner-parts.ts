@@ -27,8 +27,6 @@ export interface RunnerParts extends WriteParts, FeedParts {
   readonly refuseEvents: () => StoreError | null;
   /** Returns why a reset or deletion must wait for its earlier erasures, or null. */
   readonly refuseClearing: () => StoreError | null;
-  /** Returns whether every member would follow an erasure into a truncated stream of states. */
-  readonly mayTruncate: () => boolean;
   /** Returns the next revision of `$erasures`. */
   readonly erasuresEnd: () => number;
 }

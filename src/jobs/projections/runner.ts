@@ -6,7 +6,6 @@
  * stopped, faulted or behind. A fault is kept only in memory, and the next leader meets it again.
  */
 import { isStoreError } from '../../domain/errors.ts';
-import { LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { projectionError } from '../../domain/server-projection.ts';
 import type { ServerProjectionImport, ServerProjectionStatus } from '../../domain/server-projection.ts';
 import { delay } from '../../lib/clock.ts';
@@ -200,14 +199,7 @@ export class Runner {
       if (change === null) return;
       this.#resumedAt = this.liveFrom;
       const { checkpoint, redefined } = change;
-      const level =
-        redefined?.definition.kurrentRules === true || (checkpoint.emitFrom ?? 0) > 0 ? LEVEL_0_4 : undefined;
-      await this.#progress.commit(
-        checkpoint,
-        redefined ? [definitionPart(redefined.definition)] : [],
-        undefined,
-        level,
-      );
+      await this.#progress.commit(checkpoint, redefined ? [definitionPart(redefined.definition)] : []);
       if (redefined !== undefined) {
         if (this.feed?.script !== redefined.script) this.feed?.script.close();
         this.definition = redefined.definition;
@@ -234,7 +226,7 @@ export class Runner {
       const target = { ...this.#parts, definition, script, states, rights };
       await appendResults(step, target);
       const parts = await stateParts(step, target);
-      await this.#progress.commit({ ...change, ...(await importProgress(step, store)) }, parts, undefined, LEVEL_0_5);
+      await this.#progress.commit({ ...change, ...(await importProgress(step, store)) }, parts);
     });
   }
 
@@ -372,8 +364,7 @@ export class Runner {
     const removals = [...transaction.states].flatMap(([key, { state }]) =>
       state === null ? this.states.truncation(key) : [],
     );
-    if (removals.length > 0 && this.#parts.mayTruncate())
-      await this.#progress.commit({}, removals, undefined, LEVEL_0_5);
+    if (removals.length > 0) await this.#progress.commit({}, removals);
   }
 
   async #followErasures(feed: Feed, end: number): Promise<void> {

@@ -6,7 +6,6 @@
 import type { Append, AppendResult, DecidedAppend, DecisionFacts } from '../../domain/append.ts';
 import { decide } from '../../domain/decide.ts';
 import type { StoreError } from '../../domain/errors.ts';
-import { FIRST_LEVEL, levelOf } from '../../domain/feature-level.ts';
 import { notServing } from '../../domain/errors.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import type { Store } from '../../ports/store.ts';
@@ -115,8 +114,7 @@ function refusalOfOldTime({ streams }: Append, view: DecisionOverlay): StoreErro
 
 /** Why an append that is otherwise accepted must wait; null: it need not. */
 function refusalByStore(append: Append, bytes: number, store: Store): StoreError | null {
-  const level = levelOf(append);
-  const outdated = level === FIRST_LEVEL ? null : store.refusalAtLevel(level);
+  const outdated = append.level === undefined ? null : store.refusalAtLevel(append.level);
   const isErasure = append.streams.some(({ erasure }) => erasure !== undefined);
   const isMaintenance = append.streams.every(({ streamId }) => isSystemStream(streamId));
   const overloaded = isErasure ? store.refuseErasure() : null;

@@ -90,7 +90,7 @@ async function erase(
   beganAt: number,
   { system, signal }: ErasureContext,
 ): Promise<number | null> {
-  const event = erasureEvent(randomUUID(), { requestedBy, bySelection: true, beganAt });
+  const event = erasureEvent(randomUUID(), { requestedBy, beganAt });
   if (condition !== null) {
     const snapshots = await Array.fromAsync(namedLikeSnapshots(streamId, system, signal));
     await eraseSnapshotsIn(snapshots, { cause: { ...event, id: randomUUID() }, reason, system, signal });

@@ -11,7 +11,6 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
-import { LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateCount, validateText } from '../../domain/validate/validate-text.ts';
@@ -34,7 +33,7 @@ import { refuseLockout } from './lockout.ts';
 import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
 import { declarerOf } from '../ownership-records.ts';
-import { ACTIONS, ADMINISTRATOR, matchesHidden } from '../role.ts';
+import { ACTIONS, ADMINISTRATOR } from '../role.ts';
 import type { AccessAction, StoredRole } from '../role.ts';
 
 export interface AccountParts {
@@ -249,16 +248,13 @@ export class Accounts {
     }
     const id = copy === undefined ? event.id : uuidOfName(`${copy.events.at(-1)?.id ?? ''} ${stream}`);
     const change = { streamId: '$roles', events: [{ ...event, id }], expectedVersion: ANY };
-    const append = { streams: copy === undefined ? [change] : [copy, change], condition: null, level: LEVEL_0_5 };
+    const append = { streams: copy === undefined ? [change] : [copy, change], condition: null };
     const results = await pipeline.append(append, signal);
     await streams.$roles.folded(defined(results.at(-1), 'a result for the change').lastRevision, signal);
     return results;
   }
 
-  /**
-   * Removes the ACL of one view, or with null the whole default ACL. This needs no feature level,
-   * because a member of an older release has no default ACL anyway.
-   */
+  /** Removes the ACL of one view, or with null the whole default ACL. */
   async removeDefaultAcl(view: string | null, by: string | null, signal: AbortSignal): Promise<void> {
     if (view !== null) checkView(view);
     const value = { entries: view === null ? {} : { [view]: null }, isComplete: view === null };
@@ -360,7 +356,7 @@ export class Accounts {
         const expectedVersion = next === 0 ? NO_STREAM : ({ kind: 'revision', revision: next - 1 } as const);
         return { streamId, events, expectedVersion };
       });
-      const append = { streams: parts, condition: null, level: levelFor(decided) };
+      const append = { streams: parts, condition: null };
       try {
         const results = await pipeline.append(append, signal);
         await Promise.all(
@@ -377,15 +373,6 @@ export class Accounts {
 
 const ANY = { kind: 'any' } as const;
 const NO_STREAM = { kind: 'no-stream' } as const;
-
-/** The feature level that the changes need; undefined if every release understands them. */
-function levelFor(changes: readonly AccessChange[]): number | undefined {
-  if (changes.some(({ kind, value }) => kind === 'user' && value.imported === true)) return LEVEL_0_5;
-  const needsLevel = changes.some(
-    ({ kind, value }) => (kind === 'role' && matchesHidden(value)) || (kind === 'user' && value.disabled === true),
-  );
-  return needsLevel ? LEVEL_0_4 : undefined;
-}
 
 /** Throws INVALID_ARGUMENT for a name, a password or roles that no user can have. */
 export function checkUserChange({ name, password, roles = [] }: UserChange, minPasswordLength: number): void {

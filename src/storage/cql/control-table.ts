@@ -29,13 +29,10 @@ export interface NodeRecord {
   readonly endpoint: string;
   /** Increases while the node lives. */
   readonly beat: number;
-  /**
-   * The number of events that the node shows. It is null for a node before 0.2.0, which does not
-   * report it.
-   */
-  readonly shown: number | null;
-  /** The node's feature level. A node before 0.3.0 does not report it. */
-  readonly level?: number | undefined;
+  /** The number of events that the node shows. */
+  readonly shown: number;
+  /** The node's feature level. */
+  readonly level: number;
 }
 
 /** All calls reject with a `CqlFailure` when the database gave no answer. */

@@ -3,18 +3,14 @@
  * all servers read them. Layout: src/storage/cql/FORMAT.md.
  *
  * Invariants: the stamps of a term are above those of all earlier terms, so a deleted run stays
- * deleted, whatever a deposed leader still writes. No run is written while a server of a release
- * without indexes runs or could start, because its erasures would leave their entries.
+ * deleted, whatever a deposed leader still writes. Before the first manifest, the keyspace gets a
+ * version that releases without indexes refuse, because their erasures would leave the entries.
  */
 import { notServing } from '../../domain/errors.ts';
-import { FIRST_LEVEL, LEVEL_0_4 } from '../../domain/feature-level.ts';
 import { writeU32, writeU64 } from '../../lib/big-endian.ts';
-import { delay } from '../../lib/clock.ts';
 import type { IndexReader, IndexStore } from '../indexes/index-store.ts';
-import type { NodeRecord } from './control-table.ts';
-import { START_LOOKS } from './removal/older-servers.ts';
-import type { OlderServersParts } from './removal/older-servers.ts';
 import { deposed } from './removal/removal-key-value.ts';
+import type { RemovalDatabase } from './removal/removing-term.ts';
 import type { RowLocation, StateTable } from './state-table.ts';
 import type { Ask } from './until-answered.ts';
 
@@ -33,15 +29,8 @@ export function cqlIndexReader(table: StateTable, ask: Ask): IndexReader {
   };
 }
 
-/** Returns which servers keep indexes from being built, as a sentence, or null if none do. */
-export function indexPauseReason(nodes: readonly NodeRecord[]): string | null {
-  const names = nodes.flatMap(({ name, level = FIRST_LEVEL }) => (level < LEVEL_0_4 ? name : []));
-  return names.length === 0 ? null : `these servers must be upgraded first: ${names.join(', ')}`;
-}
-
 /** Returns the index store through which the leader of one term writes. */
-export function cqlIndexStore(parts: OlderServersParts): IndexStore {
-  const { term, tables } = parts;
+export function cqlIndexStore({ term, tables }: RemovalDatabase): IndexStore {
   const reader = cqlIndexReader(tables.state, term.ask);
   let manifests = 0;
   const stamped = (write: (stamp: number) => Promise<void>): Promise<void> => {
@@ -52,7 +41,9 @@ export function cqlIndexStore(parts: OlderServersParts): IndexStore {
     ...reader,
 
     async writeManifest(value) {
-      if (manifests === 0 && (await reader.readManifest()) === null) await excludeOlder(parts);
+      if (manifests === 0 && (await reader.readManifest()) === null) {
+        await term.ask(() => tables.control.excludeOlder('indexes'));
+      }
       if (manifests + 1 === TERM_STAMPS) term.end(notServing('the term has used up its stamps for indexes'));
       term.over.throwIfAborted();
       manifests += 1;
@@ -74,14 +65,6 @@ export function cqlIndexStore(parts: OlderServersParts): IndexStore {
       }
     },
   };
-}
-
-async function excludeOlder({ term, tables, clock, logger, nodes, lookMillis }: OlderServersParts): Promise<void> {
-  await term.ask(() => tables.control.excludeOlder('indexes'));
-  logger.info('servers older than 0.4.0 can no longer start on this keyspace');
-  await delay(clock, START_LOOKS * lookMillis, term.over);
-  const pauseReason = indexPauseReason(nodes());
-  if (pauseReason !== null) throw notServing(pauseReason);
 }
 
 function placeOf(run: number, block: number): RowLocation {

@@ -243,7 +243,7 @@ export class Reclaimer {
     if (this.#progress.next < this.#progress.end) return this.#progress;
     if (kind === 'full') {
       this.#isRequested = false;
-      this.#progress = { next: 0, end, since: end, expiredAt: this.#keepsStubs ? 0 : end };
+      this.#progress = { next: 0, end, since: end, expiredAt: end };
     } else this.#progress = { ...this.#progress, next: end, end };
     return this.#progress;
   }
@@ -262,7 +262,6 @@ export class Reclaimer {
   async *#removedPages(pass: PagePass, kind: PassKind, archived: number): AsyncGenerator<number> {
     const { since, expiredAt = 0 } = this.#progress;
     let end = this.#removalsEnd(archived);
-    const coversLimits = kind === 'limits' && !this.#keepsStubs;
     const removed = new RemovedRecords(this.#parts.state);
     // The periodic pass also frees archived records whose removal is not archived yet.
     const searchEnd = kind === 'limits' ? this.#removalsEnd(Infinity) : end;
@@ -293,7 +292,7 @@ export class Reclaimer {
         }
       }
     }
-    const covered = { since: Math.max(since, end), expiredAt: Math.max(expiredAt, coversLimits ? end : 0) };
+    const covered = { since: Math.max(since, end), expiredAt: Math.max(expiredAt, kind === 'limits' ? end : 0) };
     this.#progress = { ...this.#progress, ...covered };
   }
 
@@ -337,11 +336,6 @@ export class Reclaimer {
     const own = { position: first.firstPosition, from: first.createdAt };
     const earlier = this.#overrun !== null && this.#overrun.position >= archived ? this.#overrun : own;
     this.#overrun = { ...(earlier.position < own.position ? earlier : own), to: this.#parts.state.lastCreatedAt() };
-  }
-
-  /** Older members need the stubs of forgotten records, so a later pass must find them again. */
-  get #keepsStubs(): boolean {
-    return this.#parts.state.hasOlderMembers?.() === true;
   }
 
   get #isDiskFull(): boolean {

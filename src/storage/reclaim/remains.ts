@@ -22,8 +22,6 @@ export interface StreamState {
    * more space can be freed.
    */
   readonly expiredRevision?: number | undefined;
-  /** See `ReclaimableState.hasOlderMembers`. */
-  readonly hasOlderMembers?: boolean | undefined;
 }
 
 /**
@@ -46,7 +44,7 @@ export function remainsOf(record: StoredRecord | RecordStub, stream: StreamState
   if (record instanceof StoredRecord && (isVisible || isInherited(record))) return 'everything';
   if (lastRevision < forgottenBelow) return lastRevision < head.lastRevision ? 'nothing' : 'place';
   const kept = idsKeptFrom(record.streamId, retention, head.lastRevision, now);
-  if (stream.hasOlderMembers === true || !liesBefore(record, kept)) return 'ids';
+  if (!liesBefore(record, kept)) return 'ids';
   // A member that goes back to release 0.4.0 looks for revision 0 when it erases a state.
   if (record.firstRevision === 0 && isBookkeeping(record.streamId)) return 'place';
   // The newest removed event keeps its place: see `../state/forgotten-records.ts`.

@@ -134,7 +134,7 @@ async function itemsOf(view: StateView, pages: readonly FetchedPage[]): Promise<
 
 /** The states of the streams from which something may be removed. */
 async function streamStates(
-  { retentions, untilVisible, hasOlderMembers }: ReclaimableState,
+  { retentions, untilVisible }: ReclaimableState,
   view: StateView,
   items: readonly PageItem[],
   now: number,
@@ -154,14 +154,13 @@ async function streamStates(
   const current = await retentions.of(affected);
   const forgotten = await retentions.forgottenBelow(affected);
   const lookups = new ConcurrencyLimit(LOOKUPS_AT_ONCE);
-  const shared = { hasOlderMembers: hasOlderMembers?.() };
   const states = affected.map(async (streamId, i): Promise<[string, StreamState]> => {
     const retention = defined(current[i], 'one each');
     const forgottenBelow = defined(forgotten[i], 'one each');
     const expired = byStream.get(streamId)?.findLast((item) => isExpired(item, retention, now));
     const next = expired && (await lookups.run(() => recordAfter(view, streamId, expired.firstRevision)));
     const expiredRevision = (next && isExpired(next, retention, now) ? next : expired)?.firstRevision;
-    return [streamId, { ...shared, head: heads[i] ?? null, retention, forgottenBelow, expiredRevision }];
+    return [streamId, { head: heads[i] ?? null, retention, forgottenBelow, expiredRevision }];
   });
   return new Map(await Promise.all(states));
 }

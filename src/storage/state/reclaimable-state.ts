@@ -21,8 +21,6 @@ export interface Partitioning {
 export interface ReclaimableState {
   /** If this is set, a tombstoned stream keeps its head and the stub of its last record. */
   readonly partitioning?: Partitioning;
-  /** While this is true, only deletions leave gaps in streams: older members accept no others. */
-  readonly hasOlderMembers?: () => boolean;
   readonly keyValue: KeyValue;
   readonly retentions: Retentions;
   readonly erasures: Erasures;

@@ -68,7 +68,6 @@ async function leaderOf(
       members.delete(id);
     },
     replace: (oldId, newId) => note('replace', oldId, newId),
-    requestLeadership: () => undefined,
     reclaim: () => undefined,
     setPriority: () => undefined,
     transferLeadership: async (id) => {

@@ -54,13 +54,6 @@ export const GROWTH_FAULTS: readonly PlantedFault[] = [
     caughtBy: { scenario: 'forgotten events leave the store' },
   },
   {
-    name: 'gaps-beside-older-members',
-    mistake: 'a member leaves gaps that an older member would get in a snapshot',
-    find: 'stream.hasOlderMembers === true ||',
-    replace: '',
-    caughtBy: { scenario: 'forgotten events leave the store' },
-  },
-  {
     name: 'forgotten-id-counts-until-reclaimed',
     mistake: 'whether an append is a retry depends on what the leader has reclaimed',
     find: 'return !(await isForgottenRecord(view, item));',

@@ -34,11 +34,4 @@ export const LIVENESS_FAULTS: readonly PlantedFault[] = [
     replace: 'if (connection.quietMillis < 0)',
     caughtBy: liveness(40),
   },
-  {
-    name: 'older-leader-stays',
-    mistake: 'a member that was rolled back keeps leading, although it cannot run the jobs of the store',
-    find: 'node.admin.requestLeadership();',
-    replace: '',
-    caughtBy: { scenario: 'an older leader gives way' },
-  },
 ];

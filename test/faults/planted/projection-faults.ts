@@ -88,8 +88,8 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
   {
     name: 'deleted-partition-keeps-state',
     mistake: 'a deleted partition leaves a state beside its marker',
-    find: 'removals.length > 0 && this.#parts.mayTruncate()',
-    replace: 'false',
+    find: 'await this.#progress.commit({}, removals);',
+    replace: ';',
     caughtBy: { file: 'integration/projections/removals.test.ts', test: 'old states the reset finds' },
   },
 ];

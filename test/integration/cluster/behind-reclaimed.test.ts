@@ -1,13 +1,9 @@
 // A member that was away gets a snapshot from a leader that has reclaimed space meanwhile.
 import { afterEach, expect, it } from 'vitest';
 import type { Append } from '../../../src/domain/append.ts';
-import { LEVEL_0_4 } from '../../../src/domain/feature-level.ts';
-import { jsonEvent, keepNewest } from '../../../src/jobs/job-events.ts';
 import { createReads } from '../../../src/pipeline/read/create-reads.ts';
-import { RemovedRange } from '../../../src/record/removed-records.ts';
 import { collectEvents } from '../../support/pipeline/decoded-batch.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
-import { ANY } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 import { appendOfStep } from '../../support/store/life-steps.ts';
 
@@ -52,29 +48,4 @@ it('shows no state in between, and then the same events as the others', async ()
   await look();
   expect(during.length).toBeGreaterThan(1);
   expect([...seen]).toEqual(['0,1,2,3', '8,9,10,11']);
-});
-
-it('gets no gaps in bookkeeping while it runs an older release', async () => {
-  cluster = new MemoryCluster({ reclaim: { bytesPerSecond: 2 ** 40, checkMillis: 5, everythingMillis: 5 } });
-  cluster.levels.set('c', LEVEL_0_4);
-  await Promise.all(NAMES.map((name) => cluster.open(name, cluster.initial(NAMES))));
-  const { store } = cluster.member('a').node;
-  await eventually('the level of c', () =>
-    NAMES.every((name) => cluster.member(name).node.store.refusalAtLevel(LEVEL_0_4 + 1)?.code === 'MEMBER_OUTDATED'),
-  );
-  const append = async (...streams: Append['streams']): Promise<unknown> =>
-    (await cluster.leader()).pipeline.append({ streams, condition: null }, SIGNAL);
-  const optIn = { ...keepNewest('s'), events: [jsonEvent('$metadata', { $forgetRemovedIds: true })] };
-  await expect(append(optIn)).rejects.toMatchObject({ code: 'MEMBER_OUTDATED' });
-  const streamId = '$graveyar-job';
-  for (let i = 0; i < 5; i += 1) await append({ streamId, events: [jsonEvent('$noted', {})], expectedVersion: ANY });
-  await append(keepNewest(streamId));
-  const hasGaps = async (): Promise<boolean> =>
-    (await Array.fromAsync(store.records(0))).flat().some((item) => item instanceof RemovedRange);
-  await eventually('a pass', async () => (await store.gauges()).get('reclaim_removed_events_total') === 4);
-  expect(await hasGaps()).toBe(false);
-  cluster.levels.delete('c');
-  await cluster.crash('c');
-  await cluster.open('c');
-  await eventually('the stubs to go', hasGaps);
 });

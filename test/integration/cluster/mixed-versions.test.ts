@@ -1,10 +1,9 @@
 // Members of an earlier version in a cluster: what the leader refuses, and until when.
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Append } from '../../../src/domain/append.ts';
-import { FIRST_LEVEL, LEVEL_0_3 } from '../../../src/domain/feature-level.ts';
-import { metadataStreamOf } from '../../../src/domain/removal/stream-metadata.ts';
+import { FEATURE_LEVEL, FEATURE_LEVEL_MIN } from '../../../src/domain/feature-level.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
-import { ANY, append as appendTo, proposed } from '../../support/events.ts';
+import { append as appendTo } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 
 const SIGNAL = new AbortController().signal;
@@ -13,34 +12,25 @@ let cluster: MemoryCluster;
 
 afterEach(() => cluster.stop());
 
-/** Starts three members. Those in `old` have the level of an earlier version. */
-async function start(old: readonly string[], level = FIRST_LEVEL): Promise<void> {
+const NEXT_LEVEL = FEATURE_LEVEL + 1;
+const ADVICE = 'member c runs a release before 0.7.0, which cannot run beside this release: upgrade all members';
+
+/** Starts three members. Those in `old` have this version's level, and the others the next. */
+async function start(old: readonly string[]): Promise<void> {
   cluster = new MemoryCluster();
-  for (const name of old) cluster.levels.set(name, level);
+  for (const name of NAMES) if (!old.includes(name)) cluster.levels.set(name, NEXT_LEVEL);
   await Promise.all(NAMES.map((name) => cluster.open(name, cluster.initial(NAMES))));
   await cluster.append(1);
 }
 
-/** Restarts a member with this version. */
-async function update(name: string): Promise<void> {
-  cluster.levels.delete(name);
+/** Restarts a member with another level. */
+async function update(name: string, level = NEXT_LEVEL): Promise<void> {
+  cluster.levels.set(name, level);
   if (cluster.members.has(name)) await cluster.crash(name);
   await cluster.open(name);
 }
 
-function deletion(id: number): Append {
-  const events = [proposed(id, { type: '$metadata' })];
-  return {
-    streams: [{ streamId: metadataStreamOf('s'), events, expectedVersion: ANY, change: 'delete' }],
-    condition: null,
-  };
-}
-
-function erasure(id: number): Append {
-  const events = [proposed(id, { type: '$erasure' })];
-  const request = { streamId: 's', ranges: null, reason: 'a test' };
-  return { streams: [{ streamId: '$erasures', events, expectedVersion: ANY, erasure: request }], condition: null };
-}
+const newFeature = (id: number): Append => ({ ...appendTo('t', [id]), level: NEXT_LEVEL });
 
 /** The code of the error, or `done`. Members need a moment to learn of a restart. */
 async function outcome(append: Append): Promise<unknown> {
@@ -57,59 +47,32 @@ async function outcome(append: Append): Promise<unknown> {
 }
 
 describe('a cluster with a member of an earlier version', () => {
-  it('takes an append that names its level once all members have that level', async () => {
-    await start(['c'], 3);
-    const streams = [{ streamId: 't', events: [proposed(20)], expectedVersion: ANY }];
-    const append = { streams, condition: null, level: LEVEL_0_3 };
-    expect(await outcome(append)).toBe('MEMBER_OUTDATED');
-    await update('c');
-    await eventually('the append', async () => (await outcome(append)) === 'done');
-  });
-
-  it('appends events, and takes deletions and erasures once all members are updated', async () => {
+  it('takes ordinary appends, and one that names a level once all members have that level', async () => {
     await start(['c']);
-    const { pipeline } = await cluster.leader();
-    for (const change of [deletion(10), erasure(11)]) {
-      await expect(pipeline.append(change, SIGNAL)).rejects.toMatchObject({
-        code: 'MEMBER_OUTDATED',
-        details: { name: 'c' },
-        message: expect.stringContaining('update c') as unknown,
-      });
-    }
+    expect(await outcome(newFeature(10))).toBe('MEMBER_OUTDATED');
+    await expect((await cluster.leader()).pipeline.append(newFeature(11), SIGNAL)).rejects.toMatchObject({
+      details: { name: 'c' },
+      message: expect.stringContaining('update c') as unknown,
+    });
     await cluster.append(2);
     await update('c');
-    await eventually('the leader to learn of the update', async () => (await outcome(erasure(12))) === 'done');
-    expect(await outcome(deletion(13))).toBe('done');
-  });
-
-  it('takes no event that the member would hide, because its stream begins with $', async () => {
-    await start(['c'], 2);
-    expect(await outcome(appendTo('$cash', [10]))).toBe('MEMBER_OUTDATED');
-    for (const change of [appendTo('$time', [11]), appendTo('ca$h', [12]), deletion(13)]) {
-      expect(await outcome(change)).toBe('done');
-    }
-    await update('c');
-    await eventually(
-      'the leader to learn of the update',
-      async () => (await outcome(appendTo('$cash', [14]))) === 'done',
-    );
+    await eventually('the leader to learn of the update', async () => (await outcome(newFeature(12))) === 'done');
   });
 
   it('remembers the version of a member that is down, also after the leader has changed', async () => {
     await start(['c']);
-    expect(await outcome(deletion(10))).toBe('MEMBER_OUTDATED');
+    expect(await outcome(newFeature(10))).toBe('MEMBER_OUTDATED');
     await cluster.crash('c');
     const { name } = await cluster.leader();
     await cluster.crash(name);
     await cluster.open(name);
-    expect(await outcome(deletion(11))).toBe('MEMBER_OUTDATED');
+    expect(await outcome(newFeature(11))).toBe('MEMBER_OUTDATED');
     await update('c');
-    await eventually('the leader to learn of the update', async () => (await outcome(deletion(12))) === 'done');
+    await eventually('the leader to learn of the update', async () => (await outcome(newFeature(12))) === 'done');
   });
 
   it('cannot get one as a new member when all others are updated', async () => {
     await start([]);
-    cluster.levels.set('d', FIRST_LEVEL);
     await cluster.open('d');
     const { node } = await cluster.leader();
     await expect(node.admin.addLearner('d', SIGNAL)).rejects.toMatchObject({
@@ -118,6 +81,45 @@ describe('a cluster with a member of an earlier version', () => {
     });
     await update('d');
     await node.admin.addLearner('d', SIGNAL);
+  });
+});
+
+describe('a member whose release is too old', () => {
+  const isOutdated = (name: string): boolean =>
+    cluster.member(name).node.store.refusalAtLevel(FEATURE_LEVEL_MIN)?.code === 'MEMBER_OUTDATED';
+
+  async function goBackWithC(): Promise<void> {
+    await start([]);
+    await cluster.level(1);
+    await cluster.crash('c');
+    await cluster.append(2);
+    await update('c', FEATURE_LEVEL_MIN - 1);
+    await eventually('the others to learn its level', () => isOutdated('a') && isOutdated('b'));
+  }
+
+  it('gets nothing from the running members, which keep serving, until it is upgraded', async () => {
+    await goBackWithC();
+    await cluster.append(3, 's', ['c']);
+    const { members } = (await cluster.leader(['c'])).node.admin.status();
+    expect(members.find(({ name }) => name === 'c')).toMatchObject({ cannotRun: [expect.any(String)] });
+    expect(cluster.member('c').node.store.appliedEnd).toBeLessThanOrEqual(1);
+    await update('c');
+    await cluster.level(3);
+  });
+
+  it('ends a member that starts, but not once it is absent', async () => {
+    await goBackWithC();
+    await cluster.crash('b');
+    await expect(cluster.open('b').then(({ node }) => node.store.failed)).rejects.toThrow(ADVICE);
+    await cluster.crash('c');
+    await update('b');
+    await cluster.append(3);
+  });
+
+  it('is not added', async () => {
+    await start([]);
+    await update('d', FEATURE_LEVEL_MIN - 1);
+    await expect((await cluster.leader()).node.admin.addLearner('d', SIGNAL)).rejects.toThrow('before 0.7.0');
   });
 });
 

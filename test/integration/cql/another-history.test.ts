@@ -97,7 +97,7 @@ it('serves nothing from an emptied keyspace, and holds up a restore until it is 
 it('a restore stays incomplete if a server appears meanwhile', async () => {
   const tables = memoryTables();
   const target = await restoreInto(tables);
-  await tables.control.beat({ id: 1, name: 'thawed', endpoint: 'a:1', beat: 1, shown: null });
+  await tables.control.beat({ id: 1, name: 'thawed', endpoint: 'a:1', beat: 1, shown: 0, level: 1 });
   await expect(target.complete()).rejects.toThrow('thawed at a:1');
   await expect(RemovingNode.open(tables, 'new')).rejects.toThrow('incomplete copy');
 });

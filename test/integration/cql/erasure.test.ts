@@ -1,10 +1,8 @@
-// Erasures in a CQL database in memory: rows, the memory of servers, late writes, and old servers.
+// Erasures in a CQL database in memory: rows, the memory of servers, late writes, and old keyspaces.
 import { randomUUID } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
-import { featuresAbove } from '../../../src/domain/feature-level.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { holding, RemovingNode } from '../../support/cql/removing-nodes.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -123,55 +121,25 @@ it('ignores a late repetition of an earlier rewrite', async () => {
   expect(tables.log.content.includes('secret')).toBe(false);
 });
 
-it('refuses feature level 4 only beside a server that does not report it', async () => {
-  const tables = memoryTables(3);
-  const leader = await RemovingNode.open(tables, 'new');
-  await leader.append('s', ['public']);
-  const { store } = leader;
-  expect(store.refusalAtLevel(4)).toBeNull();
-  await tables.control.beat({ id: 999_999, name: 'old', endpoint: '', beat: 1, shown: 0 });
-  await eventually('the refusal', () => store.refusalAtLevel(4)?.code === 'MEMBER_OUTDATED');
-  expect(store.refusalAtLevel(3)).toBeNull();
-  expect(leader.admin.status().members.map(({ cannotRun }) => cannotRun)).toEqual([[], featuresAbove(3)]);
-});
-
-it('lets a server take over from a living leader, as it must from an older one', async () => {
-  const tables = memoryTables(3);
-  const leader = await RemovingNode.open(tables, 'a');
-  await leader.append('s', ['before']);
-  const next = await RemovingNode.open(tables, 'b');
-  next.admin.requestLeadership();
-  await eventually('the takeover', () => next.admin.leader().self && !leader.admin.leader().self);
-  await next.append('s', ['after']);
-  await expect.poll(() => leader.texts('s')).toEqual(['before', 'after']);
-});
-
-it('rewrites nothing beside an older server, and then shuts such servers out', async () => {
+it('empties the chunks that failed commits have left in schema 2, and shuts their release out', async () => {
   const tables = memoryTables(2);
-  await tables.control.beat({ id: 999_999, name: 'old', endpoint: '', beat: 1, shown: null });
   for (let number = 0; number < 5; number += 1) {
     await tables.log.addChunk({ position: number, group: randomUUID(), number, data: Buffer.from('secret') });
   }
-  const warn = vi.fn();
-  const leader = await RemovingNode.open(tables, 'new', { logger: { ...silentLogger, warn }, erasureBytesMax: 300 });
-  const rewrites = vi.spyOn(tables.log, 'rewrite');
+  const leader = await RemovingNode.open(tables, 'new');
   await leader.append('s', ['secret']);
   await leader.append('kept', [large('public')]);
-  await leader.erase('s');
-  expect(await leader.texts('s')).toEqual(['']);
-  await eventually('the warning', () => warn.mock.calls.length > 0);
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('upgraded'), { servers: ['old'] });
-
-  // Two erasures reach the limit of their memory.
   const position = await leader.erase('s');
-  await leader.store.awaitLinearizable(signal);
-  await expect(leader.erase('s')).rejects.toMatchObject({ code: 'OVERLOADED' });
-  const { done, members } = await leader.admin.erasure(position, signal);
-  expect([done, members.map(({ name }) => name)]).toEqual([false, ['new', 'old']]);
-  expect([rewrites.mock.calls.length, tables.control.excludesOlder]).toEqual([0, false]);
-
-  tables.control.expire(999_999);
   await leader.untilErased(position);
   expect([tables.log.content.includes('secret'), tables.control.excludesOlder]).toEqual([false, true]);
   expect(await leader.texts('kept')).toEqual([large('public')]);
+});
+
+it('refuses an erasure while the earlier ones fill their memory', async () => {
+  const tables = memoryTables(3);
+  const leader = await RemovingNode.open(tables, 'a', { erasureBytesMax: 1, removal: { checkMillis: 3_600_000 } });
+  await leader.append('s', ['secret']);
+  await leader.erase('s');
+  await leader.store.awaitLinearizable(signal);
+  await expect(leader.erase('s')).rejects.toMatchObject({ code: 'OVERLOADED' });
 });

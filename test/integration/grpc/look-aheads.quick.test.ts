@@ -1,8 +1,5 @@
 // Filters with several look-aheads work through KurrentDB's API, and only there.
 import { expect, it } from 'vitest';
-import type { Append } from '../../../src/domain/append.ts';
-import { LEVEL_0_5 } from '../../../src/domain/feature-level.ts';
-import { featuresOfGroups } from '../../../src/jobs/consumer-groups/group-directory.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { allSettings } from '../../support/kurrent/node-groups.ts';
@@ -13,24 +10,15 @@ const sdk = await loadSdk('@kurrent/kurrentdb-client');
 const EVENTS = ['Swarmed', 'Bees.Mark', 'Bees.Marked', 'Fed'].map((type) => ({ type }));
 
 it.each([
-  ['^(?!\\$)(?!Bees\\.Mark$).+', 'Swarmed Bees.Marked Fed', true],
-  ['^(?!\\$)((?!Mark).)*$', 'Swarmed Fed', true],
-  ['^(?!\\$|Bees)', 'Swarmed Fed', false],
-])('a persistent subscription with %s gets %s', async (regex, expected, isNew) => {
-  const { address, pipeline, client: ownClient } = await compatibleService();
+  ['^(?!\\$)(?!Bees\\.Mark$).+', 'Swarmed Bees.Marked Fed'],
+  ['^(?!\\$)((?!Mark).)*$', 'Swarmed Fed'],
+  ['^(?!\\$|Bees)', 'Swarmed Fed'],
+])('a persistent subscription with %s gets %s', async (regex, expected) => {
+  const { address, client: ownClient } = await compatibleService();
   const [client, own] = [sdkClient(sdk, address) as SdkGroups, ownClient()];
   await own.append('hive-1', EVENTS);
-  const levels: Append['level'][] = [];
-  const append = pipeline.append.bind(pipeline);
-  pipeline.append = (request, ...more) => {
-    levels.push(request.level);
-    return append(request, ...more);
-  };
   const filter = sdk.eventTypeFilter({ regex });
   await client.createPersistentSubscriptionToAll('g', allSettings(sdk, { startFrom: 'start' }), { filter });
-  expect(levels.includes(LEVEL_0_5)).toBe(isNew);
-  const features = await featuresOfGroups(pipeline, new AbortController().signal);
-  expect(features.includes('look-aheads in filters of persistent subscriptions')).toBe(isNew);
 
   const types: unknown[] = [];
   const consumer = client.subscribeToPersistentSubscriptionToAll('g');

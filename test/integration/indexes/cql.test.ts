@@ -1,6 +1,5 @@
-// Indexes in a CQL database, beside older servers and after deposed leaders.
+// Indexes in a CQL database, also after deposed leaders.
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { LEVEL_0_3 } from '../../../src/domain/feature-level.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { checkKeyspace } from '../../../src/storage/cql/check/check-keyspace.ts';
 import { readErased, writeErased } from '../../../src/storage/cql/removal/notes.ts';
@@ -13,7 +12,6 @@ import { appendOfStep } from '../../support/store/life-steps.ts';
 
 const { signal } = new AbortController();
 const INDEX_ROWS = 0xf8;
-const OLDER = { id: 9, name: 'old', endpoint: '', beat: 1, shown: 1000, level: LEVEL_0_3 };
 const IDS = Array.from({ length: 20 }, (_, n) => 100 + n);
 
 async function lead(tables: MemoryTables, id: number) {
@@ -29,14 +27,9 @@ async function lead(tables: MemoryTables, id: number) {
   return { store, pipeline, close, status: async () => (await store.indexes()).at(-1) };
 }
 
-it('nothing is built beside an older server, which cannot start afterwards', async () => {
+it('the first index shuts out the releases without indexes', async () => {
   const tables = memoryTables();
-  await tables.control.beat(OLDER);
-  const { store, status } = await lead(tables, 1);
-  expect((await store.indexes()).map(({ state }) => state)).toEqual(['off', 'off', 'off', 'paused']);
-  expect(await status()).toMatchObject({ reason: 'these servers must be upgraded first: old' });
-  expect([tables.control.excludesOlder, tables.state.count(INDEX_ROWS).rows]).toEqual([false, 0]);
-  tables.control.expire(OLDER.id);
+  const { status } = await lead(tables, 1);
   await expect.poll(status).toMatchObject({ state: 'ready', entries: IDS.length });
   expect(tables.control.excludesOlder).toBe(true);
 });
@@ -67,7 +60,6 @@ it('entries are deleted if a server that was frozen has erased without knowing t
   await expect.poll(first.status).toMatchObject({ entries: IDS.length });
   await first.close();
   await writeErased(tables.state, IDS.length);
-  await tables.control.beat(OLDER);
   await lead(tables, 2);
   await expect.poll(() => tables.state.count(INDEX_ROWS).rows).toBe(1);
 });

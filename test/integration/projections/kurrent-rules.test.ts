@@ -1,6 +1,5 @@
 // What KurrentDB's rules mean for a stored projection: its results, names, warnings and upgrades.
 import { expect, it } from 'vitest';
-import { LEVEL_0_4, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
 
@@ -104,19 +103,6 @@ it.each(['$users', '$$in', '$ce-in'])('takes more names, but does not write to %
   await add(client, 'in', '$mine', reserved);
   expect((await inStatus(client, name, 'faulted')).error).toContain(`reserved stream "${reserved}"`);
   expect(await texts(client, '$mine')).toEqual(['in']);
-});
-
-it('needs all members to know the rules', async () => {
-  await using scene = await Scene.open();
-  const leader = await scene.lead();
-  const projections = leader.client.serverProjections;
-  leader.intercept = (go, { level }) => (level === LEVEL_0_4 ? Promise.reject(memberOutdated(2, 'old')) : go());
-  await expect(projections.create('p', 'fromAll()', KURRENT)).rejects.toMatchObject({ code: 'MEMBER_OUTDATED' });
-  await projections.create('p', 'fromAll()');
-  await expect(projections.update('p', KURRENT)).rejects.toMatchObject({ code: 'MEMBER_OUTDATED' });
-  leader.intercept = (go) => go();
-  await projections.update('p', KURRENT);
-  expect(await projections.get('p')).toMatchObject({ kurrentRules: true });
 });
 
 it("gives results and their links the event's correlation id, and the JSON that a state of text has", async () => {

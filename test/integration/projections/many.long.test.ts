@@ -1,7 +1,6 @@
 // A store runs as many server projections as its memory allows, and no more.
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { LEVEL_0_5, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { creationParts, readProjections } from '../../../src/jobs/projections/records.ts';
 import { defined } from '../../../src/lib/assert.ts';
@@ -19,16 +18,12 @@ function roomFor(count: number): { budget: ByteBudget } {
 
 it('refuses one projection too many, until another is deleted', async () => {
   // So many instances of QuickJS do not fit into the smallest heap of the thread.
-  const count = limits.projections + 350;
+  const count = 450;
   await using scene = await Scene.open();
   const leader = await scene.lead(roomFor(count));
   const { client } = leader;
   const create = (name: string) => client.serverProjections.create(name, SCRIPT);
-  leader.intercept = (go, { level }) => (level === LEVEL_0_5 ? Promise.reject(memberOutdated(2, 'old')) : go());
-  for (let n = 0; n < limits.projections; n++) await create(`p${n}`);
-  await expect(create('more')).rejects.toMatchObject({ code: 'MEMBER_OUTDATED' });
-  leader.intercept = (go) => go();
-  for (let n = limits.projections; n < count; n++) await create(`p${n}`);
+  for (let n = 0; n < count; n++) await create(`p${n}`);
   await expect(create('more')).rejects.toThrow(/no room for more scripts than 450.*--memory-limit/);
   await client.serverProjections.delete('p0');
   await create('more');

@@ -3,6 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { warningsAfter } from '../../../src/client/erasure.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { SWEEPS_MAX } from '../../../src/jobs/projections/erasing/sweeps.ts';
 import { tooManyErasures } from '../../../src/domain/removal/erasure-limit.ts';
 import { ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
 import { erasurePart } from '../../../src/jobs/projections/erasing/clearing.ts';
@@ -108,7 +109,7 @@ it('plans no more sweeps than there can be projections', async () => {
   const { store, pipeline } = scene;
   const { definition, checkpoint } = defined((await readProjections(store))[0], 'the projection');
   const ended = new Sweeps({ ...UNSECURED, store, pipeline, signal: AbortSignal.abort(), discard: () => undefined });
-  for (let n = 0; n < limits.projections; n++) {
+  for (let n = 0; n < SWEEPS_MAX; n++) {
     ended.start({ ...defined(ended.plan(definition, checkpoint), 'a sweep'), revision: 0 });
   }
   expect(ended.plan(definition, checkpoint)).toBeNull();

@@ -3,7 +3,6 @@
 import { expect, it, vi } from 'vitest';
 import { countEvents } from '../../../src/domain/append-size.ts';
 import { diskFull, notServing } from '../../../src/domain/errors.ts';
-import { LEVEL_0_3, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { tooManyErasures } from '../../../src/domain/removal/erasure-limit.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
@@ -41,16 +40,11 @@ it('stays within a transaction and a small cache, and keeps only the newest stat
   expect(await client.readAll({ filter, includeSystem: true }).toArray()).toHaveLength(1500 + 2);
 });
 
-it('waits for old members and for room on the disk, and shows its lag while it is stuck', async () => {
+it('waits for room on the disk, and shows its lag while it is stuck', async () => {
   await using scene = await Scene.open();
   const leader = await scene.lead();
   const { client } = leader;
-  const create = (): Promise<void> => client.serverProjections.create('p', collecting('fromAll()'), { stopped: true });
-  vi.spyOn(scene.store, 'refusalAtLevel').mockImplementationOnce((level) =>
-    level >= LEVEL_0_3 ? memberOutdated(2, 'old') : null,
-  );
-  await expect(create()).rejects.toThrow('older version');
-  await create();
+  await client.serverProjections.create('p', collecting('fromAll()'), { stopped: true });
   await add(client, 'in', 1);
   const full = diskFull({ member: 'm', path: '/data', freeBytes: 0, neededBytes: 1 });
   const disk = vi.spyOn(scene.store, 'refuseAppend').mockImplementation((_, kind) => (kind === 'events' ? full : null));
@@ -220,7 +214,7 @@ it('leaves room for the erasures of users during a reset, and keeps its place me
   expect(steps().filter(([, after]) => after === null)).toHaveLength(1);
 });
 
-it('emits from a position on, through a change of the leader and a reset, once all members can', async () => {
+it('emits from a position on, through a change of the leader and a reset', async () => {
   await using scene = await Scene.open();
   const first = await scene.lead();
   const projections = first.client.serverProjections;
@@ -230,10 +224,6 @@ it('emits from a position on, through a change of the leader and a reset, once a
   await projections.create('p', script, { emit: true, stopped: true });
   await expect(projections.update('p', { emitFrom: scene.store.appliedEnd + 1 })).rejects.toThrow('beyond the end');
   await projections.update('p', { emitFrom: scene.store.appliedEnd });
-  vi.spyOn(scene.store, 'refusalAtLevel').mockImplementationOnce((level) =>
-    level > LEVEL_0_3 ? memberOutdated(2, 'old') : null,
-  );
-  await expect(projections.update('p', { emitFrom })).rejects.toThrow('older version');
   await projections.update('p', { emitFrom });
   first.intercept = (store, { streams }) => (streams.length > 1 ? Promise.reject(notServing('it is busy')) : store());
   await projections.start('p');

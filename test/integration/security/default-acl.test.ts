@@ -4,7 +4,6 @@ import { status as Code } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { notServing } from '../../../src/domain/errors.ts';
-import { LEVEL_0_5, levelOf } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import type { AppendReq_Options, ReadResp } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
@@ -147,18 +146,11 @@ describe('$settings', () => {
     expect(await admin.access.defaultAcl()).toEqual([]);
   });
 
-  it('is audited, and needs the level of 0.5.0 unless it is removed', async () => {
-    const { admin, audit, pipeline, write } = await scene();
-    const levels: number[] = [];
-    const plain = pipeline.append.bind(pipeline);
-    pipeline.append = (request, signal) => {
-      levels.push(levelOf(request));
-      return plain(request, signal);
-    };
+  it('is audited', async () => {
+    const { admin, audit, write } = await scene();
     await write('$settings', {});
     await admin.access.setDefaultAcl('$all', '{}');
     await admin.access.removeDefaultAcl();
-    expect(levels).toEqual([LEVEL_0_5, LEVEL_0_5, 1]);
     expect(audit).toContainEqual(expect.objectContaining({ user: 'admin', target: 'default ACL $settings' }));
   });
 

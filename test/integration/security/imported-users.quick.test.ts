@@ -1,6 +1,5 @@
 // Users that bring a password hash from KurrentDB.
-import { expect, it, vi } from 'vitest';
-import { LEVEL_0_5 } from '../../../src/domain/feature-level.ts';
+import { expect, it } from 'vitest';
 import { kurrentPassword } from '../../support/security/kurrent-password.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 
@@ -10,11 +9,9 @@ const ANN = { username: 'ann', password: 'ﬁö' };
 const INVALID = { code: 'INVALID_ARGUMENT' };
 
 it('the first sign-in replaces the hash, and its caller and token stay valid', async () => {
-  const { as, access, pipeline } = await startSecured();
+  const { as, access } = await startSecured();
   const imported = kurrentPassword(ANN.password);
-  const appends = vi.spyOn(pipeline, 'append');
   await as().access.importUser('ann', ['reader', 'sales'], imported);
-  expect(appends.mock.calls).toMatchObject([[{ level: LEVEL_0_5 }, {}]]);
   const stored = async (): Promise<unknown> => (await access.accounts.current(signal)).user('ann')?.password;
   await expect(
     as({ ...ANN, password: 'wrong' })

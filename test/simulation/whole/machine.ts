@@ -4,7 +4,7 @@
  * Invariant: with an empty disk, the machine is a new member at the same address.
  */
 import type { Beginning } from '../../../src/cluster/member-options.ts';
-import { FEATURE_LEVEL, FIRST_LEVEL } from '../../../src/domain/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/domain/feature-level.ts';
 import { newMember } from '../../../src/storage/files/directory/identity.ts';
 import type { Identity } from '../../../src/storage/files/directory/identity.ts';
 import type { Logger } from '../../../src/telemetry/logger.ts';
@@ -50,7 +50,7 @@ export class WholeMachine extends Machine<NodeProcess, WholeWorld> {
   get featureLevel(): number {
     const { lifeProfile, profile, scheduler } = this.world;
     const isFirst = this.number <= profile.voters;
-    return isFirst && scheduler.now < (lifeProfile?.updateMicros ?? 0) ? FIRST_LEVEL : FEATURE_LEVEL;
+    return isFirst && scheduler.now < (lifeProfile?.updateMicros ?? 0) ? FEATURE_LEVEL : FEATURE_LEVEL + 1;
   }
 
   /**

@@ -52,7 +52,6 @@ export async function server(given?: EventPipeline, options: Partial<GrpcServerO
     promote: () => (state.refusal === null ? Promise.resolve() : Promise.reject(state.refusal)),
     remove: notExpected,
     replace: notExpected,
-    requestLeadership: () => undefined,
     reclaim: () => undefined,
     setPriority: () => undefined,
     transferLeadership: notExpected,

@@ -25,15 +25,14 @@ export const NOTICE_MILLIS = 5;
 
 export class CommitNotices {
   readonly #clock: Clock;
-  readonly #transport: Pick<Transport, 'send'> | null;
+  readonly #transport: Pick<Transport, 'send'>;
   /** The newest notice by follower. */
   readonly #waiting = new Map<number, Message>();
   /** Since when at least one notice has been waiting. */
   #since = 0;
   #cancelTimer: CancelTimer | null = null;
 
-  /** @param transport Null: there are no other members. */
-  constructor(clock: Clock, transport: Pick<Transport, 'send'> | null) {
+  constructor(clock: Clock, transport: Pick<Transport, 'send'>) {
     this.#clock = clock;
     this.#transport = transport;
   }
@@ -44,7 +43,7 @@ export class CommitNotices {
    */
   send(messages: readonly Message[]): void {
     const now = this.#withoutNotices(messages);
-    if (now.length > 0) this.#transport?.send(now);
+    if (now.length > 0) this.#transport.send(now);
   }
 
   /** Sends all waiting notices. */
@@ -54,7 +53,7 @@ export class CommitNotices {
     if (this.#waiting.size === 0) return;
     const messages = [...this.#waiting.values()];
     this.#waiting.clear();
-    this.#transport?.send(messages);
+    this.#transport.send(messages);
   }
 
   /** Drops all waiting notices. */

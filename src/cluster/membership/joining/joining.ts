@@ -6,6 +6,7 @@
  * one configuration change. Must not know how members are promoted or removed.
  */
 import { inOtherCluster, membershipRefused } from '../../../domain/errors.ts';
+import { FEATURE_LEVEL_MIN, memberTooOld } from '../../../domain/feature-level.ts';
 import type { ServerClock } from '../../../lib/checked-clock.ts';
 import { ConfChangeType } from '../../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../../rollback-detection/peer-records.ts';
@@ -97,6 +98,7 @@ export class Joining {
       );
     if (memberIds(configuration.confState).size >= MEMBERS_MAX)
       throw membershipRefused(`the cluster has ${MEMBERS_MAX} members, the most allowed: remove one first`);
+    if (featureLevel < FEATURE_LEVEL_MIN) throw membershipRefused(memberTooOld(member.id, member.name).message);
     if (featureLevel < commonLevel(this.#parts)) {
       throw membershipRefused(
         `${member.name} runs an older version than all members, and could not apply their changes: update it first`,

@@ -56,15 +56,8 @@ export class FrameError extends Error {
   override readonly name = 'FrameError';
 }
 
-/**
- * The other side speaks HTTP. Members of the first release do, because their peer protocol was
- * gRPC; so do clients and the port for clients.
- */
+/** The other side speaks HTTP, as clients and the port for clients do. */
 export class HttpError extends FrameError {}
-
-/** Why members of the first release cannot be reached, and what to do. */
-export const FIRST_RELEASE_ADVICE =
-  'members of the first release (5c81a1b) cannot talk to later ones: stop all members, then start all of them with this release, on their data directories';
 
 /** Fills in the head of a frame whose payload begins at {@link FRAME_HEAD} of `bytes`. */
 export function sealFrame(kind: FrameKind, bytes: Buffer): Buffer {
@@ -139,9 +132,7 @@ export class FrameReader {
     const length = bytes.readUInt32BE(at);
     const kind = bytes[at + 8] ?? 0;
     if (!KINDS.has(kind) && isHttp(bytes, at)) {
-      throw new HttpError(
-        `the caller speaks gRPC: it is a client that needs the port for clients, or an old member; ${FIRST_RELEASE_ADVICE}`,
-      );
+      throw new HttpError('the caller speaks gRPC: a client needs the port for clients');
     }
     if (!KINDS.has(kind)) throw new FrameError(`received a frame of the unknown kind ${kind}`);
     if (length > this.payloadMax)

@@ -45,7 +45,7 @@ export function projectionMethods(
     });
   return {
     create: method(readCreate, async (projection, call, deadline) => {
-      await create(job, projection, call).catch((error: unknown) => {
+      await job.create(projection, call).catch((error: unknown) => {
         throw isStoreError(error) && error.is('PROJECTION_EXISTS') ? refusal(error.message, 'Conflict') : error;
       });
       await job.awaitCatchUp(projection.name, deadline);
@@ -118,34 +118,23 @@ function readCreate(message: Uint8Array): NewProjection {
     throw invalidArgument('options.mode', 'one-time and transient projections are not supported; use "graveyar query"');
   }
   const { name, emitEnabled, trackEmittedStreams } = mode.continuous;
-  return { name, script: query, emit: emitEnabled, tracksStreams: trackEmittedStreams, stopped: false };
-}
-
-/** Creates a projection under KurrentDB's rules, or `fallback` while a member lacks them. */
-async function create(
-  job: Projections,
-  projection: NewProjection,
-  call: ProjectionCall,
-  fallback: NewProjection = { ...projection, lacksKurrentRules: true },
-): Promise<void> {
-  try {
-    await job.create({ ...projection, kurrentRules: true }, call);
-  } catch (error) {
-    if (!isStoreError(error) || !error.is('MEMBER_OUTDATED')) throw error;
-    // The call must go on working during an upgrade from 0.3.0.
-    await job.create(fallback, call);
-  }
+  return {
+    name,
+    script: query,
+    emit: emitEnabled,
+    tracksStreams: trackEmittedStreams,
+    stopped: false,
+    kurrentRules: true,
+  };
 }
 
 async function enable(job: Projections, name: string, call: ProjectionCall): Promise<void> {
   const script = SYSTEM_SCRIPTS.get(name);
   if ((await unlessUnstored(name, job.start(name, call))) !== null || script === undefined) return;
-  const plain = { name, script, emit: true, stopped: false };
-  const preferred = KURRENT_SCRIPTS.get(name);
+  const ruled = KURRENT_SCRIPTS.get(name);
   try {
-    await (preferred === undefined
-      ? job.create(plain, call)
-      : create(job, { ...plain, script: preferred }, call, plain));
+    const projection = { name, script: ruled ?? script, kurrentRules: ruled !== undefined };
+    await job.create({ ...projection, emit: true, stopped: false }, call);
   } catch (error) {
     // Several instances of an application may enable it at the same time.
     if (!isStoreError(error) || !error.is('PROJECTION_EXISTS')) throw error;

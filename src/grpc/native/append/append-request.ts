@@ -16,7 +16,6 @@ import type {
 } from '../../../domain/append.ts';
 import { withoutContent } from '../../../domain/event.ts';
 import type { ProposedEvent, SourcePosition } from '../../../domain/event.ts';
-import { LEVEL_0_5 } from '../../../domain/feature-level.ts';
 import { limits } from '../../../domain/limits.ts';
 import { EVERY_EVENT } from '../../../domain/query/query.ts';
 import { leavingEmpty } from '../../../domain/removal/decide-jump.ts';
@@ -191,7 +190,7 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
   };
   if (imports.length === 0) return isSequence ? { ...append, isSequence } : append;
   if (streams.length > 0) throw invalidArgument('imports', 'is set together with appends', 'one of them');
-  return { ...append, isSequence: true, level: LEVEL_0_5 };
+  return { ...append, isSequence: true };
 }
 
 function toCondition({ query, all = false, afterPosition }: ConditionMessage): AppendCondition {

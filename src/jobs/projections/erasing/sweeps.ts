@@ -2,10 +2,8 @@
  * Erases the old states of projections in the background, after a reset or deletion.
  *
  * Invariant: a sweep is stored as a projection that is being deleted, and has the id under which
- * the old states were written. So a leader of release 0.3.0 finishes the sweep too, and its
- * erasures name the sweep until then.
+ * the old states were written.
  */
-import { limits } from '../../../domain/limits.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
@@ -17,6 +15,9 @@ import type { WriteParts } from '../progress.ts';
 import type { Checkpoint, Definition, StoredProjection } from '../records.ts';
 import { sweepStates } from './clearing.ts';
 import type { Removals } from './clearing.ts';
+
+/** The sweeps that run at once. */
+export const SWEEPS_MAX = 100;
 
 export interface SweepParts extends WriteParts {
   readonly store: Store;
@@ -55,7 +56,7 @@ export class Sweeps {
 
   /** Returns the sweep for a projection's present states, or null if there are too many sweeps. */
   plan(definition: Definition, checkpoint: Checkpoint): Omit<StoredProjection, 'revision'> | null {
-    if (this.#running.size >= limits.projections) return null;
+    if (this.#running.size >= SWEEPS_MAX) return null;
     for (let number = 1; ; number++) {
       // No user can choose such a name. It is used again, because each name leaves streams behind.
       const name = `${definition.name}*old-${number}`;

@@ -40,8 +40,8 @@ export const SYSTEM_SCRIPTS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * These scripts need KurrentDB's rules, and replace those above once all members know the rules. A
- * stored projection keeps its script, so that its streams do not get events of two forms.
+ * These scripts need KurrentDB's rules, and replace those above in a new projection. A stored
+ * projection keeps its script, so that its streams do not get events of two forms.
  */
 export const KURRENT_SCRIPTS: ReadonlyMap<string, string> = new Map([
   [

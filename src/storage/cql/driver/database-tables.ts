@@ -1,6 +1,7 @@
 /**
  * The tables of one store in a CQL database: the statements behind the ports.
  */
+import { FIRST_LEVEL } from '../../../domain/feature-level.ts';
 import type { ControlTable, CqlTables, NodeRecord, StoreRecord } from '../control-table.ts';
 import { LAYOUTS } from '../keys/layout.ts';
 import type { Layout } from '../state-table.ts';
@@ -35,8 +36,7 @@ export function databaseTables(
 function databaseControl(session: CqlConnection, store: string): ControlTable {
   // The number of events that a node shows is kept in the column `beat` of a second partition,
   // because servers may not add a column. That row is written first and read last, so every listed
-  // node has one, unless the node runs an older release. Its column `endpoint` has the node's
-  // feature level, where 0.2.0 wrote an address that no release reads.
+  // node has one, unless its release is too old. Its column `endpoint` has the node's feature level.
   const shownIn = `${store}/shown`;
   return {
     async read() {
@@ -63,8 +63,8 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
     },
 
     async beat(node) {
-      const report = { ...node, endpoint: String(node.level ?? '') };
-      if (node.shown !== null) await session.write([beatOf(shownIn, report, node.shown, 2 * NODE_SECONDS)]);
+      const report = { ...node, endpoint: String(node.level) };
+      await session.write([beatOf(shownIn, report, node.shown, 2 * NODE_SECONDS)]);
       await session.write([beatOf(store, node, node.beat, NODE_SECONDS)]);
     },
 
@@ -77,7 +77,14 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
         const id = numberIn(row, 'id');
         const name = textIn(row, 'name');
         const endpoint = textIn(row, 'endpoint');
-        return { id, name, endpoint, beat: numberIn(row, 'beat'), shown: shown.get(id) ?? null, level: levels.get(id) };
+        return {
+          id,
+          name,
+          endpoint,
+          beat: numberIn(row, 'beat'),
+          shown: shown.get(id) ?? 0,
+          level: levels.get(id) ?? FIRST_LEVEL,
+        };
       });
     },
 

@@ -13,7 +13,7 @@ export const NOTES = {
   erased: { part: PART, row: Uint8Array.of(0) },
   /** The progress of the reclaimer's pass. */
   reclaim: { part: PART, row: Uint8Array.of(1) },
-  /** See `older-servers.ts`. */
+  /** See `../../migrations/chunk-sweep.ts`. */
   sweep: { part: PART, row: Uint8Array.of(2) },
   /** See `Garbage.events`. */
   surplus: { part: PART, row: Uint8Array.of(3) },

@@ -6,7 +6,6 @@
  * one afterwards. It rewrites only pages below the mark, because the next leader replays the
  * others. It also waits until the live servers show them, so that they need not refuse reads.
  */
-import { LEVEL_0_5 } from '../../../domain/feature-level.ts';
 import { reclaimableBelow } from '../../../domain/removal/archive-checkpoint.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
@@ -15,6 +14,7 @@ import { isDamage } from '../../../record/corruption.ts';
 import { keepTrying } from '../../../telemetry/keep-trying.ts';
 import { IndexBuilder, RUN_SHAPE } from '../../indexes/index-builder.ts';
 import type { RunShape } from '../../indexes/index-builder.ts';
+import { ChunkSweep } from '../../migrations/chunk-sweep.ts';
 import { Pace } from '../../../lib/flow/pace.ts';
 import { readArchiveCheckpoint } from '../../reclaim/read-archive-checkpoint.ts';
 import { CHECK_MILLIS, DEFAULT_RECLAIM_RATE, Reclaimer } from '../../reclaim/reclaimer.ts';
@@ -24,14 +24,13 @@ import type { ReclaimableState } from '../../state/reclaimable-state.ts';
 import type { CqlTables, NodeRecord } from '../control-table.ts';
 import { CqlReader } from '../cql-reader.ts';
 import { withDatabaseAdvice } from '../database-damage.ts';
-import { cqlIndexStore, indexPauseReason } from '../index-tables.ts';
+import { cqlIndexStore } from '../index-tables.ts';
 import { chunkLocations } from '../log/group-rows.ts';
 import { LogPages } from '../log/log-pages.ts';
 import type { Retries } from '../until-answered.ts';
 import type { Intent } from './intent-log.ts';
 import { danglingKeys, emptyUnused } from './leftovers.ts';
 import { readErased, readSurplus } from './notes.ts';
-import { OlderServers } from './older-servers.ts';
 import { deposed, RemovalKeyValue } from './removal-key-value.ts';
 import type { RemovalDatabase, RemovingTerm } from './removing-term.ts';
 import { ONLY_FENCE, rewriteBucket } from './rewrite-log.ts';
@@ -64,7 +63,6 @@ export interface RemoverParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly removal: RemovalSettings;
-  readonly lookMillis: number;
   readonly election: {
     readonly record: { readonly lineage: string };
     readonly nodes: readonly NodeRecord[];
@@ -81,19 +79,18 @@ export class Remover {
   readonly #state: ReclaimableState;
 
   constructor(parts: RemoverParts) {
-    const { term, tables, retries, clock, logger, election, lookMillis } = parts;
+    const { term, tables, retries, clock, logger, election } = parts;
     const { archiveTarget = null, runShape = SMALL_MEMTABLE, ...reclaim } = parts.removal;
     const { bytesPerSecond = DEFAULT_RECLAIM_RATE } = reclaim;
     this.#parts = parts;
     const pages = new LogPages(tables.log, term.ask);
     this.#removal = { term, tables, pages, reader: new CqlReader({ pages, table: tables.state, ask: term.ask }) };
     const pace = new Pace(clock, bytesPerSecond || DEFAULT_RECLAIM_RATE);
-    const withNodes = { ...this.#removal, clock, logger, pace, lookMillis, nodes: () => election.nodes };
-    const older = new OlderServers(withNodes);
+    const chunkSweep = new ChunkSweep({ ...this.#removal, pace });
     const working = new WorkClock(clock);
     const untilWritable = (position: number): Promise<void> =>
       working.without(async () => {
-        await older.untilGone();
+        await chunkSweep.finish();
         await this.#untilPassed(position);
       });
     const own = term.state.reclaimable;
@@ -102,14 +99,13 @@ export class Remover {
     const mayJoin = async (a: number, b: number): Promise<boolean> =>
       (await pages.bucketWith(a)) === (await pages.bucketWith(b));
     const partitioning = { pagesMax: PAGES_MAX, mayJoin };
-    const hasOlderMembers = (): boolean => election.nodes.some(({ level }) => (level ?? 0) < LEVEL_0_5);
-    this.#state = { ...own, keyValue, partitioning, hasOlderMembers, view: () => ({ ...own.view(), keyValue }) };
+    this.#state = { ...own, keyValue, partitioning, view: () => ({ ...own.view(), keyValue }) };
     this.#indexBuilder = new IndexBuilder({
       indexes: term.state.reads.indexes,
-      store: cqlIndexStore(withNodes),
+      store: cqlIndexStore(this.#removal),
       view: () => this.#state.view(),
       erasedBelow: () => term.ask(() => readErased(tables.state)),
-      pauseReason: () => indexPauseReason(election.nodes),
+      pauseReason: () => null,
       isOnByDefault: false,
       shape: runShape,
       checkMillis: this.#checkMillis,
@@ -130,7 +126,7 @@ export class Remover {
       },
       // If a later leader has rewritten the pages, their old chunks may still have the content.
       forgetLog: async () => {
-        await working.without(() => older.untilGone());
+        await working.without(() => chunkSweep.finish());
         if (!(await term.ask(() => term.log.holds()))) throw deposed();
       },
       trimLog: () => Promise.resolve(),
@@ -172,7 +168,7 @@ export class Remover {
   /** Resolves when a mark of this term and all live servers are beyond the position. */
   async #untilPassed(position: number): Promise<void> {
     const { term, clock, election } = this.#parts;
-    const lags = ({ id, shown }: NodeRecord): boolean => (shown ?? Infinity) <= position && election.isAlive(id);
+    const lags = ({ id, shown }: NodeRecord): boolean => shown <= position && election.isAlive(id);
     for (;;) {
       if (term.markedEnd <= position) await term.saveMark();
       if (term.markedEnd > position && !election.nodes.some(lags)) return;

@@ -19,7 +19,6 @@ import type {
   MemberStatus,
 } from '../../../ports/cluster-admin.ts';
 import type { CqlStore } from './cql-store.ts';
-import { UNREPORTED_LEVEL } from './cql-store.ts';
 import type { Election } from './election.ts';
 import { STALE_LEASES } from './freshness.ts';
 
@@ -60,7 +59,7 @@ export class CqlAdmin implements ClusterAdmin {
         version: node.id === id ? BUILD_VERSION : undefined,
         ...(node.id === id ? this.#forecast.ofPass(store.reclaimer) : { reclaimRemaining: 0 }),
         clockProblem: node.id === id ? this.#parts.clock.problem : undefined,
-        cannotRun: featuresAbove(node.level ?? UNREPORTED_LEVEL),
+        cannotRun: featuresAbove(node.level),
       }));
     return {
       clusterId,
@@ -136,10 +135,6 @@ export class CqlAdmin implements ClusterAdmin {
     return refused('elected automatically: stop the leader instead');
   }
 
-  requestLeadership(): void {
-    this.#parts.store.takeOver();
-  }
-
   reclaim(): void {
     const { reclaimer } = this.#parts.store;
     if (reclaimer === null) throw notLeader(this.leader());
@@ -162,14 +157,14 @@ export class CqlAdmin implements ClusterAdmin {
     if (position >= store.appliedEnd) throw beyondEnd(null, position, store.appliedEnd);
     const isErased = position < (await store.erasedThrough());
     const members = election.nodes
-      .filter(({ id, shown }) => shown === null || election.isAlive(id, STALE_LEASES + 1))
+      .filter(({ id }) => election.isAlive(id, STALE_LEASES + 1))
       .map(({ id, name, shown }) => {
         const work = id === own && !isErased ? this.#forecast.ofErasures(store.reclaimer) : undefined;
         return {
           id,
           name,
           work,
-          done: isErased && (id === own || position < (shown ?? 0)),
+          done: isErased && (id === own || position < shown),
           active: election.isAlive(id),
         };
       });

@@ -2,6 +2,7 @@
  * Begins and ends the terms in which this node leads a store in a CQL database. It takes over when
  * no other node leads, and steps down when another one does or the database stops answering.
  */
+import { FEATURE_LEVEL_MIN, memberTooOld } from '../../../domain/feature-level.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { newestTail } from '../log/buckets.ts';
 import { withDatabaseAdvice } from '../database-damage.ts';
@@ -25,8 +26,6 @@ export interface LeadershipParts extends Omit<TermParts, 'show' | 'showUpTo'> {
   readonly ask: Ask;
   readonly logger: Logger;
   readonly removal: RemovalSettings;
-  /** The time between two calls of {@link CqlLeadership.look}. */
-  readonly lookMillis: number;
   /** Aborted when closing begins: this node no longer takes over. */
   readonly closing: AbortSignal;
   /** Aborted when closing is complete. */
@@ -40,6 +39,8 @@ export class CqlLeadership {
   #term: LeaderTerm | null = null;
   #reclaimer: Reclaimer | null = null;
   #takingOver: Promise<void> | null = null;
+  /** The servers with too old a release that the last look has listed. */
+  #oldIds = new Set<number>();
 
   constructor(parts: LeadershipParts) {
     this.#parts = parts;
@@ -76,13 +77,9 @@ export class CqlLeadership {
       if (!election.isInContact) this.#term?.end(error);
       throw error;
     }
+    this.#logOldServers();
     if (election.record.epoch > (this.#term?.epoch ?? 0)) this.#term?.end(null);
-    if (election.isLeaderless) this.takeOver();
-  }
-
-  /** Begins a term, which fences off the current leader if there is one. */
-  takeOver(): void {
-    if (!this.leads && !this.#parts.closing.aborted) this.#takingOver ??= this.#takeOver();
+    if (election.isLeaderless && !this.leads && !this.#parts.closing.aborted) this.#takingOver ??= this.#takeOver();
   }
 
   /** Whether the log still has this epoch. False also if the database does not answer. */
@@ -107,6 +104,14 @@ export class CqlLeadership {
     if (!election.isInContact && !election.history.lost.aborted) return;
     const expired = (): Error => new Error('the database does not answer');
     await withDeadline(clock, millis, closed, expired, (own) => election.resign(own)).catch(() => undefined);
+  }
+
+  /** Such a server never keeps the lead, but nothing can keep it from reading the database. */
+  #logOldServers(): void {
+    const { election, logger } = this.#parts;
+    const old = election.nodes.filter(({ level }) => level < FEATURE_LEVEL_MIN);
+    for (const { id, name } of old) if (!this.#oldIds.has(id)) logger.warn(memberTooOld(id, name).message);
+    this.#oldIds = new Set(old.map(({ id }) => id));
   }
 
   async #takeOver(): Promise<void> {

@@ -39,8 +39,6 @@ import { LogFollower } from './log-follower.ts';
 /** The gauges that only this engine has. The reference of the metrics describes each. */
 export type CqlGauge = 'cql_epoch' | 'cql_in_contact' | 'cql_leading' | 'cql_nodes';
 
-/** Servers before 0.3.0 report no feature level, and accept all appends up to this level. */
-export const UNREPORTED_LEVEL = 3;
 const CLOSED = 'the store is closed';
 
 export interface CqlStoreParts extends Omit<TermParts, 'show' | 'showUpTo'> {
@@ -162,13 +160,8 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return (await this.#leadership.holds(epoch)) ? 'committed' : 'lost-race';
   }
 
-  /** See `CqlLeadership.takeOver`. */
-  takeOver(): void {
-    this.#leadership.takeOver();
-  }
-
   refusalAtLevel(level: number): StoreError | null {
-    const behind = this.#parts.election.nodes.find((node) => (node.level ?? UNREPORTED_LEVEL) < level);
+    const behind = this.#parts.election.nodes.find((node) => node.level < level);
     return behind === undefined ? null : memberOutdated(behind.id, behind.name);
   }
 

@@ -4,7 +4,7 @@
  * appends, so that nodes do not hinder each other. Safety does not depend on it: see `FencedLog`.
  */
 import { randomUUID } from 'node:crypto';
-import { FEATURE_LEVEL } from '../../../domain/feature-level.ts';
+import { FEATURE_LEVEL, FEATURE_LEVEL_MIN } from '../../../domain/feature-level.ts';
 import { ConditionWaiters } from '../../../lib/flow/condition-waiters.ts';
 import type { ControlTable, NodeRecord, StoreRecord } from '../control-table.ts';
 import { askWithin, untilAnswered } from '../until-answered.ts';
@@ -18,7 +18,7 @@ export const LEFT = Number.MAX_SAFE_INTEGER;
 export interface ElectionParts {
   readonly control: ControlTable;
   readonly retries: Retries;
-  readonly node: Omit<NodeRecord, 'beat' | 'shown'>;
+  readonly node: Omit<NodeRecord, 'beat' | 'shown' | 'level'>;
   /** The number of events that this node shows. */
   readonly shown: () => number;
   /** A leader whose beat has not changed for so long is replaced. */
@@ -82,6 +82,8 @@ export class Election {
   get isLeaderless(): boolean {
     const { leader } = this.#record;
     if (leader === 0 || leader === this.#parts.node.id) return true;
+    // A release that is too old would misread the store, so its lease does not count.
+    if (this.#nodes.some(({ id, level }) => id === leader && level < FEATURE_LEVEL_MIN)) return true;
     return this.#now - this.#seen.at >= this.#parts.leaseMillis;
   }
 

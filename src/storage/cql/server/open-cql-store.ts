@@ -12,7 +12,6 @@ import type { CqlTables, NodeRecord } from '../control-table.ts';
 import { copyNoteIn } from '../copy-claim.ts';
 import { CqlReader } from '../cql-reader.ts';
 import { FollowedState } from '../followed-state.ts';
-import { indexPauseReason } from '../index-tables.ts';
 import { newestTail } from '../log/buckets.ts';
 import { LogPages } from '../log/log-pages.ts';
 import { readProgress } from '../progress.ts';
@@ -23,11 +22,12 @@ import { silentLogger } from '../../../telemetry/logger.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { CqlStore } from './cql-store.ts';
 import { Election } from './election.ts';
+import { refuseOldServers } from './old-servers.ts';
 
 const RECENT_BYTES = 4 * 1024 * 1024;
 
 export interface CqlStoreOptions {
-  readonly node: Omit<NodeRecord, 'beat' | 'shown'>;
+  readonly node: Omit<NodeRecord, 'beat' | 'shown' | 'level'>;
   readonly clock?: Clock;
   /** Returns numbers from 0 up to, but not including, 1. */
   readonly random?: () => number;
@@ -63,7 +63,7 @@ export interface OpenedCqlStore {
 
 /**
  * Opens the store, and creates it if the tables are empty. Rejects with NOT_SERVING when the
- * database does not answer. The caller closes the connection then.
+ * database does not answer, and like `refuseOldServers`. The caller closes the connection then.
  */
 export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions): Promise<OpenedCqlStore> {
   const { clock = systemClock, random = randomFraction, logger = silentLogger, leaseMillis = 4000 } = options;
@@ -81,6 +81,7 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
     const details = { path: 'the keyspace', advice };
     throw new StoreError('IDENTITY_CONFLICT', `the keyspace is an incomplete copy: ${details.advice}`, details);
   }
+  await refuseOldServers(() => ask(() => tables.control.nodes()), clock, leaseMillis);
   const pages = new LogPages(tables.log, ask, options.recentBytes ?? RECENT_BYTES);
   const reader = new CqlReader({ pages, table: tables.state, ask });
   const logEnd = async (known: number): Promise<number> => (await ask(() => newestTail(tables.log, known)))?.next ?? 0;
@@ -91,7 +92,6 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
     { control: tables.control, retries, node, leaseMillis, shown: () => followed.end },
     record,
   );
-  followed.reads.indexes.attach({ pauseReason: () => indexPauseReason(election.nodes) });
   const store = new CqlStore({
     tables,
     pages,

@@ -26,7 +26,6 @@ export interface Pruning {
   readonly archive: Archive;
   /** The restorable position as of which events are removed. */
   readonly position: number;
-  readonly hasOlderMembers: boolean;
   /** The names of the files that the prune began with, and of those that it has made from them. */
   readonly known: Set<string>;
   rewritten: number;
@@ -53,7 +52,7 @@ export function readLink(
 
 /** Applies and advances the rules, which have learnt the items below `end` and the time `now`. */
 export async function applyRules(pruning: Pruning, rules: readonly Rule[], end: number, now: number): Promise<void> {
-  const { archive, hasOlderMembers } = pruning;
+  const { archive } = pruning;
   const isDue = (rule: Rule): boolean => rule.oldest !== null && removes(rule, rule.oldest, now);
   await findHeads(archive, rules.filter(isDue), end);
   const due = new Map(rules.filter(isDue).map((rule) => [rule.streamId, rule]));
@@ -62,11 +61,7 @@ export async function applyRules(pruning: Pruning, rules: readonly Rule[], end: 
     const { streamId } = item;
     const head = defined(rule.head, 'the head of a stream that is due');
     const forgottenBelow = retention.state === 'tombstoned' ? Infinity : retention.forgottenBelow;
-    return remainsOf(
-      item,
-      { head, retention, forgottenBelow, expiredRevision: expired.get(streamId), hasOlderMembers },
-      now,
-    );
+    return remainsOf(item, { head, retention, forgottenBelow, expiredRevision: expired.get(streamId) }, now);
   };
   const leftOf = (item: PageItem): PageItem => {
     const rule = item instanceof RemovedRange ? undefined : due.get(item.streamId);

@@ -34,8 +34,6 @@ export interface PruneOptions {
   /** Moments from this time on stay restorable. The time is in microseconds. */
   readonly before: number;
   readonly streamsMax?: number;
-  /** See `ReclaimableState.hasOlderMembers`. */
-  readonly hasOlderMembers?: boolean;
   /** The size that merged files should reach. */
   readonly fileBytes?: number;
 }
@@ -81,7 +79,7 @@ async function pruneParts(
   options: PruneOptions,
   tolerate: (error: unknown) => null,
 ): Promise<Pruning> {
-  const { before, streamsMax = STREAMS_MAX, hasOlderMembers = false } = options;
+  const { before, streamsMax = STREAMS_MAX } = options;
   const { io } = archive;
   const listed = (await io.list(SUMMARIES).catch(tolerate)) ?? [];
   const summaries = listed.flatMap((file) => parseSummary(file) ?? []).sort((a, b) => b.position - a.position);
@@ -90,7 +88,7 @@ async function pruneParts(
   const repeated = summaries.find((one) => time > 0 && one.time === time && one.position <= archive.end);
   const position = repeated?.position ?? (await archive.retrying(() => lastRestorableAt(archive, before)));
   const known = new Set(archive.links.map(({ file }) => file.name));
-  const pruning = { archive, position, hasOlderMembers, known, rewritten: 0 };
+  const pruning = { archive, position, known, rewritten: 0 };
   const kept = new Set<string | undefined>();
   for (let low = 0; low < HASHES;) {
     let file: SummaryFile | null = summaries.find((one) => one.low <= low && low < one.high) ?? null;

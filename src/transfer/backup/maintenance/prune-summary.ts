@@ -18,22 +18,19 @@ type Outline = readonly [to: number, rawBytes: number, gapTo: number, lastTime: 
 /** The content of a summary. */
 export interface PruneSummary {
   readonly position: number;
-  readonly hasOlderMembers: boolean;
+  /** Releases up to 0.8.0 set this if their prune has kept stubs that a later one must free. */
+  readonly hasOlderMembers?: boolean;
   /** The links from position 0 on, as the prune has left them. */
   readonly links: readonly Outline[];
   readonly rules: readonly Rule[];
 }
 
 /** Returns the summary of a prune that has applied these rules. */
-export function summaryOf(
-  { archive, position, hasOlderMembers, known }: Pruning,
-  rules: readonly Rule[],
-): PruneSummary {
+export function summaryOf({ archive, position, known }: Pruning, rules: readonly Rule[]): PruneSummary {
   const { links } = archive;
   const foreign = links.findIndex(({ from, file }) => from < position && !known.has(file.name));
   return {
     position,
-    hasOlderMembers,
     links: (foreign < 0 ? links : links.slice(0, foreign)).map(outlineOf),
     rules: rules.filter((rule) => isStanding(rule) || rule.stubFiles > STUB_FILES_MAX),
   };
@@ -41,10 +38,10 @@ export function summaryOf(
 
 /** Returns the position at which a prune goes on, and the rules as of that position. */
 export function resumeFrom(
-  { archive, hasOlderMembers }: Pruning,
+  { archive }: Pruning,
   summary: PruneSummary | null,
 ): { readonly start: number; readonly rules: readonly Rule[] } {
-  if (summary === null || (summary.hasOlderMembers && !hasOlderMembers)) return { start: 0, rules: [] };
+  if (summary === null || summary.hasOlderMembers === true) return { start: 0, rules: [] };
   const start = Math.min(summary.position, stillPrunedBelow(archive, summary.links));
   const rewound = (rule: Rule): Rule =>
     (rule.head?.lastPosition ?? 0) < start

@@ -15,13 +15,10 @@ import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 describe('a member with the priority of a deleted pod', () => {
   it('hands over at once, even to older members, and may lead again later', async () => {
-    const { a, b, pass, within, leader } = await startTimedCluster(({ levels }) =>
-      levels.set('b', FEATURE_LEVEL - 1).set('c', FEATURE_LEVEL - 1),
-    );
+    const { a, b, pass, within, leader } = await startTimedCluster(({ levels }) => levels.set('a', FEATURE_LEVEL + 1));
     a.admin.setPriority(LOWEST_PRIORITY);
     await within(2_000, () => (leader() ?? a) !== a);
     const { term } = b.admin.status();
-    a.admin.requestLeadership();
     await pass(30_000);
     expect(b.admin.status().term).toBe(term);
     a.admin.setPriority(5);
@@ -30,7 +27,7 @@ describe('a member with the priority of a deleted pod', () => {
 
   it('is the last choice of a transfer, and gives back one that names it', async () => {
     const { a, b, c, pass, outcome, leader } = await startTimedCluster(({ levels }) =>
-      levels.set('c', FEATURE_LEVEL - 1),
+      levels.set('a', FEATURE_LEVEL + 1).set('b', FEATURE_LEVEL + 1),
     );
     b.admin.setPriority(LOWEST_PRIORITY);
     await pass(500);

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../../src/client/index.ts';
 import { FEATURE_LEVEL } from '../../../../src/domain/feature-level.ts';
 import { startPair } from '../../../support/cluster/local-servers.ts';
-import { startTimedCluster } from '../../../support/cluster/timed-cluster.ts';
+import { SIGNAL, startTimedCluster } from '../../../support/cluster/timed-cluster.ts';
 import { RawClient } from '../../../support/grpc/grpc-service.ts';
 
 it('moves to the highest priority after ten seconds, and not among equals', async () => {
@@ -41,14 +41,17 @@ it('doubles the probation of a voter that has lost the leadership again', async 
   const { a, c, pass, within, leader } = await startTimedCluster();
   c.admin.setPriority(1);
   await within(11_000, () => leader() === c);
-  a.admin.requestLeadership();
+  const transferred = c.admin.transferLeadership(a.id, SIGNAL);
   await pass(19_500);
+  await transferred;
   expect(leader()).toBe(a);
   await within(1500, () => leader() === c);
 });
 
 it('passes over voters that are older, stuck or stopping', async () => {
-  const cluster = await startTimedCluster(({ levels }) => levels.set('b', FEATURE_LEVEL - 1));
+  const cluster = await startTimedCluster(({ levels }) =>
+    levels.set('a', FEATURE_LEVEL + 1).set('c', FEATURE_LEVEL + 1),
+  );
   const { a, c, pass, appendAt } = cluster;
   const { term } = a.admin.status();
   a.admin.setPriority(-1);

@@ -3,10 +3,8 @@
  * until every event was handled.
  */
 import { isStoreError } from '../../../../src/domain/errors.ts';
-import type { StoreError } from '../../../../src/domain/errors.ts';
 import { eventId } from '../../../support/events.ts';
 import { SeededRandom } from '../../../support/seeded-random.ts';
-import type { NodeProcess } from '../node-process.ts';
 import type { WholeWorld } from '../world.ts';
 import { DeliveryRecord } from './delivery-record.ts';
 import { GROUP, SimulatedConsumer } from './group-consumer.ts';
@@ -23,8 +21,6 @@ export class GroupLife {
   readonly #record: DeliveryRecord;
   readonly #consumers: readonly SimulatedConsumer[];
   #isCreated = false;
-  /** The member whose version made the last attempt to create the consumer group fail. */
-  #outdatedId: number | null = null;
 
   constructor(world: WholeWorld, profile: GroupProfile) {
     const random = new SeededRandom(world.seed, 'consumers');
@@ -52,18 +48,8 @@ export class GroupLife {
 
   /** What the end of the run still waits for; null: nothing. */
   get waitingFor(): string | null {
-    if (this.#needsOperator) return null;
     const left = this.#world.ledger.plainPositions.findLast((position) => !this.#record.hasHandled(position));
     return left === undefined ? null : `no consumer has handled position ${left}`;
-  }
-
-  /**
-   * A member lost its disk before it announced its version. The cluster refuses consumer groups
-   * until an operator removes that member, and the end of a run has no operator.
-   */
-  get #needsOperator(): boolean {
-    if (this.#isCreated || this.#outdatedId === null) return false;
-    return ![...this.#world.machines.values()].some(({ memberId }) => memberId === this.#outdatedId);
   }
 
   /** Repeats the request at the leader until it is acknowledged. */
@@ -86,7 +72,6 @@ export class GroupLife {
               return;
             }
             leader.note('group not created', error.code);
-            this.#outdatedId = blockingMember(error, process);
           },
         );
       });
@@ -95,12 +80,4 @@ export class GroupLife {
       this.#create();
     });
   }
-}
-
-/** Returns the id of the member whose version the error calls outdated or unknown, or null. */
-function blockingMember(error: StoreError, { node }: NodeProcess): number | null {
-  const { message } = error;
-  if (error.is('MEMBER_OUTDATED')) return Number(error.details.memberId);
-  const members = node?.admin.status().members ?? [];
-  return members.find(({ name }) => message.includes(`member ${name} has not reported its version`))?.id ?? null;
 }

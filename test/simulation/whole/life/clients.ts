@@ -21,14 +21,7 @@ const ATTEMPTS = 4;
 /** Clients have network numbers from here on. */
 const FIRST_CLIENT = 2000;
 /** Refusals that end a step. */
-const REFUSALS = [
-  'WRONG_EXPECTED_VERSION',
-  'STREAM_TOMBSTONED',
-  'STREAM_NOT_FOUND',
-  'BEYOND_END',
-  'EVENT_ID_CONFLICT',
-  'MEMBER_OUTDATED',
-];
+const REFUSALS = ['WRONG_EXPECTED_VERSION', 'STREAM_TOMBSTONED', 'STREAM_NOT_FOUND', 'BEYOND_END', 'EVENT_ID_CONFLICT'];
 
 export class LifeClients {
   readonly #world: WholeWorld;

@@ -157,15 +157,3 @@ it('runs a full pass only when the surplus index entries are worth it', async ()
   expect(await nextPass(twins)).toMatchObject({ kind: 'full' });
   expect(await nextPass(twins)).toMatchObject({ kind: 'limits' });
 });
-
-it.each(['limits', 'full'] as const)('frees the stubs that a %s pass has kept for older members', async (kind) => {
-  const twins = await Twins.open();
-  await twins.play({ kind: 'change', name: '$graveyar-job', document: '{"$maxCount":1}' });
-  await append(twins, '$graveyar-job', 6);
-  const places = async () => (await twins.reclaimedKeys.scan(kindRange('streamIndex'), { limit: 10 })).length;
-  const reclaimable = { ...twins.reclaimed.reclaimable, hasOlderMembers: () => true };
-  await reclaimerOf({ reclaimable }, twins.clock).pass(kind, signal);
-  expect(await places()).toBe(7);
-  expect(await nextPass(twins)).toMatchObject({ kind: 'limits' });
-  expect(await places()).toBe(4);
-});

@@ -255,8 +255,7 @@ describe('an erasure in one of several lineages', () => {
     const open = (): Promise<Archive> => archived(files, thrice().erase('a'), fork('second', 3));
     const outdated = await open();
     await carryOutErasures(await open());
-    const store = { refusalAtLevel: () => null };
-    const parts = { store, clock: new ManualClock(), logger: silentLogger, fileBytes: 1, memoryBytes: 1 };
+    const parts = { clock: new ManualClock(), logger: silentLogger, fileBytes: 1, memoryBytes: 1 };
     for (const archive of [outdated, await open()]) {
       const maintenance = new ArchiveMaintenance(archive, parts, null);
       await maintenance.step({ keepMillis: null, prunedAt: 0 });
@@ -330,7 +329,7 @@ describe('pruning', () => {
     const archive = await archived(new Map(), history.append('c'));
     const clock = new ManualClock();
     clock.micros = clockDays * DAY_MILLIS * 1000;
-    const parts = { store: { refusalAtLevel: () => null }, clock, logger: silentLogger };
+    const parts = { clock, logger: silentLogger };
     const maintenance = new ArchiveMaintenance(archive, { ...parts, fileBytes: 1e6, memoryBytes: 1e6 }, null);
     const hasDeletedAfter = async (millis: number): Promise<boolean> => {
       clock.jump(millis);

@@ -1,5 +1,6 @@
 // How many members a cluster may have.
 import { expect, it } from 'vitest';
+import { FEATURE_LEVEL } from '../../../../../src/domain/feature-level.ts';
 import { NO_CONFIGURATION } from '../../../../../src/cluster/membership/configuration.ts';
 import { Joining } from '../../../../../src/cluster/membership/joining/joining.ts';
 import type { JoiningParts } from '../../../../../src/cluster/membership/joining/joining.ts';
@@ -12,12 +13,19 @@ async function addTo(members: number): Promise<void> {
   const parts = {
     driver: stubDriver({ id: 1, configuration: { ...NO_CONFIGURATION, clusterId: 'c', confState } }),
     leadership: { assertLeading: () => undefined },
-    records: { levelOf: () => 1 },
-    featureLevel: 1,
+    records: { levelOf: () => FEATURE_LEVEL },
+    featureLevel: FEATURE_LEVEL,
     changes: { make: () => Promise.resolve() },
   };
   const member = { id: 1000, name: 'new', peerAddress: 'new:1', clientAddress: 'new:2' };
-  const joining = { member, startId: '', clusterId: null, initialMembers: [], knownIds: [], featureLevel: 1 };
+  const joining = {
+    member,
+    startId: '',
+    clusterId: null,
+    initialMembers: [],
+    knownIds: [],
+    featureLevel: FEATURE_LEVEL,
+  };
   await new Joining(parts as unknown as JoiningParts).add(joining, null, new AbortController().signal);
 }
 

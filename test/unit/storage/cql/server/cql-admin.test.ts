@@ -1,5 +1,6 @@
 // What a node over a CQL database tells about its cluster, and what it refuses.
 import { expect, it } from 'vitest';
+import { FEATURE_LEVEL } from '../../../../../src/domain/feature-level.ts';
 import { CqlAdmin } from '../../../../../src/storage/cql/server/cql-admin.ts';
 import { openCqlNode } from '../../../../../src/storage/cql/server/open-cql-node.ts';
 import { statusText } from '../../../../../src/cli/cluster/status-text.ts';
@@ -39,8 +40,8 @@ it('lists the nodes, names the leader, and refuses to change members', async () 
   await eventually('the closed node to leave the status', () => other.admin.status().members.length === 1);
 
   // A killed server stays in the status, unless it has started again.
-  await tables.control.beat({ id: 1, name: 'b', endpoint: 'b:4000', beat: 1, shown: 0 });
-  await tables.control.beat({ id: 2, name: 'c', endpoint: 'c:4000', beat: 1, shown: 0 });
+  await tables.control.beat({ id: 1, name: 'b', endpoint: 'b:4000', beat: 1, shown: 0, level: FEATURE_LEVEL });
+  await tables.control.beat({ id: 2, name: 'c', endpoint: 'c:4000', beat: 1, shown: 0, level: FEATURE_LEVEL });
   const text = (): string => statusText(stateOf(stateMessage(other.admin.status(), [], null)), 0);
   await eventually('the silence to be noticed', () => text().includes('1 of 2 servers are healthy'));
   expect(text()).not.toContain('voter');

@@ -75,8 +75,8 @@ async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
     });
   }
   const { forgetConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');
-  const { disableDictionaries } = await import('../storage/cql/driver/compression.ts');
-  const { limitReplicaWait } = await import('../storage/cql/driver/replica-wait.ts');
+  const { disableDictionaries } = await import('../storage/migrations/compression.ts');
+  const { limitReplicaWait } = await import('../storage/migrations/replica-wait.ts');
   await useDatabase(settings, undefined, async (session) => {
     await createTables(session);
     await limitReplicaWait(session, warningsTo(terminal));

@@ -19,13 +19,13 @@ import { onConsistentState } from './consistent-work.ts';
 import { runErasureRound } from './erasure-round.ts';
 import type { ErasureParts, RoundProgress } from './erasure-round.ts';
 import { hasChanges, RemovedRecords } from './find-removed.ts';
+import { purgeTextTags } from '../migrations/text-tags.ts';
 import { forgetIds } from './forget-ids.ts';
 import { FREED_SHARE_MIN, FreedSpace } from './freed-space.ts';
 import { PagePass } from './page-pass.ts';
 import { decodeProgress, encodeProgress, NOTHING_RECLAIMED } from './progress.ts';
 import type { ReclaimProgress } from './progress.ts';
 import { FOUND_PAGES_MAX } from './stream-records.ts';
-import { purgeTextTags } from './text-tags.ts';
 
 /** What can be tuned. Both engines pass this object on as a whole. */
 export interface ReclaimOptions {
@@ -138,7 +138,7 @@ export class Reclaimer {
     for (;;) {
       await delay(clock, checkMillis, signal);
       this.#pace.begin();
-      if (!state.garbage.isNoted) await purgeTextTags(state, this.#pace, signal);
+      await purgeTextTags(state, this.#pace, signal);
       if (this.#isRoundDue) await this.erase(signal);
       if (bytesPerSecond === 0 || clock.monotonicMillis() < this.#throttledUntil) continue;
       const kind = await onConsistentState(state, { clock, signal }, () => this.#duePass());

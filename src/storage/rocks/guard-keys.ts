@@ -6,14 +6,13 @@
  * Invariant: the guards lie outside `LARGE_RECORDS`, and mean nothing. Layout:
  * src/storage/FORMAT.md, "Keys".
  */
-import { readMeta } from '../state/state-meta.ts';
-import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';
+import type { WriteBatch } from '../key-value/key-value.ts';
 import { keyAfter, keyKinds, LARGE_RECORDS } from '../state/keys.ts';
 
-const BEFORE = Uint8Array.of(keyKinds.largeRecord);
-const AFTER = LARGE_RECORDS.lt;
-/** Sizes are counted in blocks, and the index may end the last record's block in the next kind. */
-const BLOCKS = { gte: BEFORE, lt: Uint8Array.of(keyKinds.largeRecord + 1, 0) };
+/** The guard before the large records. */
+export const BEFORE = Uint8Array.of(keyKinds.largeRecord);
+/** The first guard after them. */
+export const AFTER = LARGE_RECORDS.lt;
 /** Fills a block of a table, so that the newest page shares none with a large record. */
 const PADDING = new Uint8Array(8 * 1024);
 /** A smaller record costs its neighbours little, and the padding would add much to its write. */
@@ -36,20 +35,8 @@ export function withGuards(batch: WriteBatch): WriteBatch {
   };
 }
 
-/** Adds the guards to a state with large records that an earlier version wrote. */
-export async function addMissingGuards(engine: KeyValue, place: string): Promise<void> {
-  const [guard = null] = await engine.getMany([AFTER]);
-  if (guard !== null) return;
-  const isInTables = (await engine.approximateSize(BLOCKS)) >= GUARDED_BYTES_MIN;
-  if (!isInTables && (await engine.gauges()).get('rocksdb_live_blob_bytes') === 0) return;
-  // This read refuses a state of a newer format.
-  await readMeta(engine, place);
-  await engine.write(putGuards);
-  // A record in a table is read with its block, whatever other tables have.
-  if (isInTables) for (const key of [BEFORE, AFTER]) await engine.compact({ gte: key, lt: keyAfter(key) });
-}
-
-function putGuards(batch: WriteBatch): void {
+/** Writes all guards. */
+export function putGuards(batch: WriteBatch): void {
   batch.put(BEFORE, PADDING);
   // There are two guards here, because a reverse iterator looks at one more key, in search of older
   // versions of its current key.

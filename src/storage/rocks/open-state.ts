@@ -6,9 +6,10 @@
  * every offline tool, and reclaiming would have to spare those records.
  */
 import type { KeyValue } from '../key-value/key-value.ts';
+import { addMissingGuards } from '../migrations/missing-guards.ts';
 import { StreamRuns } from '../state/stream-runs/stream-runs.ts';
 import type { RunLimits } from '../state/stream-runs/stream-runs.ts';
-import { addMissingGuards, withGuards } from './guard-keys.ts';
+import { withGuards } from './guard-keys.ts';
 import { RocksKeyValue } from './rocks-key-value.ts';
 import type { EngineOptions } from './rocks-key-value.ts';
 

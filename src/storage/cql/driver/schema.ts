@@ -6,9 +6,7 @@ import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import type { Layout } from '../state-table.ts';
 import type { CqlConnection } from './cql-connection.ts';
 import { numberIn } from './columns.ts';
-import { NO_DICTIONARY } from './compression.ts';
 import { isScylla } from './is-scylla.ts';
-import { REPLICA_WAIT } from './replica-wait.ts';
 import { UnfitDatabase } from './unfit-database.ts';
 
 /**
@@ -20,6 +18,11 @@ export const SCHEMA_VERSION = 3;
 /** Row 0 gets this version with the first index. The tables and their layout stay the same. */
 export const INDEXED_VERSION = 4;
 const OLDEST_VERSION = 2;
+
+/** How long a read waits for a silent replica. Healthy replicas answer sooner. */
+export const REPLICA_WAIT = "speculative_retry = '50ms'";
+/** ScyllaDB's default dictionary would keep content that no erasure reaches. */
+const NO_DICTIONARY = "compression = {'sstable_compression': 'LZ4Compressor'}";
 
 const TABLES = [
   `CREATE TABLE IF NOT EXISTS control (

@@ -4,7 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { joinGroup } from '../../../../src/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import type { KeyValue } from '../../../../src/storage/key-value/key-value.ts';
-import { purgeTextTags } from '../../../../src/storage/reclaim/text-tags.ts';
+import { purgeTextTags } from '../../../../src/storage/migrations/text-tags.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
 import { GARBAGE_NOTE, keyKinds, positionOfKey } from '../../../../src/storage/state/keys.ts';
 import { covering, difference, intersection } from '../../../../src/storage/state/position-ranges.ts';

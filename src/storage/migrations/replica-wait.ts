@@ -5,11 +5,10 @@
  * raises that time to seconds (CASSANDRA-14293). Then reads stall on every node, and the leader
  * loses its lease. No client can avoid that, so the tables get a fixed time.
  */
-import { isStoreError } from '../../../domain/errors.ts';
-import type { CqlConnection } from './cql-connection.ts';
+import { isStoreError } from '../../domain/errors.ts';
+import type { CqlConnection } from '../cql/driver/cql-connection.ts';
+import { REPLICA_WAIT } from '../cql/driver/schema.ts';
 
-/** The option of each table. Healthy replicas answer sooner, so it causes few extra reads. */
-export const REPLICA_WAIT = "speculative_retry = '50ms'";
 /** The tables that running servers read. */
 const TABLES = ['control', 'log', 'chunks', 'state', 'nodes'];
 /** The default, as Cassandra and ScyllaDB print it. Any other value is the operator's choice. */

@@ -19,6 +19,7 @@ export async function purgeTextTags(
   pace: Pick<Pace, 'spend'>,
   signal: AbortSignal,
 ): Promise<void> {
+  if (garbage.isNoted) return;
   for (let range = kindRange('textTag'); ;) {
     const entries = await keyValue.scan(range, { limit: ENTRIES_AT_ONCE, keysOnly: true });
     const last = entries.at(-1);

@@ -3,11 +3,9 @@
  * by default trains a dictionary on the rows of each large table, and copies it into every new file
  * of that table. No erasure reaches it.
  */
-import { isStoreError } from '../../../domain/errors.ts';
-import type { CqlConnection } from './cql-connection.ts';
+import { isStoreError } from '../../domain/errors.ts';
+import type { CqlConnection } from '../cql/driver/cql-connection.ts';
 
-/** The option of new tables on ScyllaDB. */
-export const NO_DICTIONARY = "compression = {'sstable_compression': 'LZ4Compressor'}";
 /** The tables that have the content of events, or hashes of it. */
 const TABLES = ['log', 'chunks', 'state'];
 /** Without this part, the name of a compressor means the same algorithm without a dictionary. */

@@ -129,7 +129,7 @@ export async function closeRangesAreJoined(): Promise<void> {
 
 /** Streams with their metadata, and the stubs that stay of 40 appends, one for each second. */
 const FORGETTING = [
-  ['$graveyar-job', '{"$maxCount":1}', '0,38'],
+  ['$graveyar-job', '{"$maxCount":1}', '38'],
   ['a', '{"$maxCount":3,"$forgetRemovedIds":true}', '36'],
   ['a', '{"$maxAge":5,"$forgetRemovedIds":true}', '33'],
 ] as const;

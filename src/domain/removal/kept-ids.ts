@@ -24,8 +24,8 @@ export function idsKeptFrom(streamId: string, retention: Retention, lastRevision
   const { forgetsIds, idsRemovedBelow = 0, idsRemovedBefore = 0 } = retention;
   const visible = visibleFrom(retention, lastRevision, now);
   if (forgetsIds === true) return visible;
-  // The age does not count for bookkeeping, so that a member can go back to release 0.4.0. That
-  // release begins its reads at this revision, and takes any later gap for damage.
+  // The age does not count for bookkeeping. That is part of the format: release 0.8.0 takes any gap
+  // from this revision on for damage.
   if (isBookkeeping(streamId)) return { revision: visible.revision, createdAt: 0 };
   return { revision: idsRemovedBelow, createdAt: idsRemovedBefore };
 }

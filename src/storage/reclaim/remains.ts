@@ -3,7 +3,7 @@
  * different times, but what they answer never depends on it.
  */
 import type { StreamHead } from '../../domain/append.ts';
-import { idsKeptFrom, isBookkeeping, liesBefore } from '../../domain/removal/kept-ids.ts';
+import { idsKeptFrom, liesBefore } from '../../domain/removal/kept-ids.ts';
 import { visibleFrom } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
 import { isInherited } from '../state/inherited.ts';
@@ -45,8 +45,6 @@ export function remainsOf(record: StoredRecord | RecordStub, stream: StreamState
   if (lastRevision < forgottenBelow) return lastRevision < head.lastRevision ? 'nothing' : 'place';
   const kept = idsKeptFrom(record.streamId, retention, head.lastRevision, now);
   if (!liesBefore(record, kept)) return 'ids';
-  // A member that goes back to release 0.4.0 looks for revision 0 when it erases a state.
-  if (record.firstRevision === 0 && isBookkeeping(record.streamId)) return 'place';
   // The newest removed event keeps its place: see `../state/forgotten-records.ts`.
   return lastRevision < Math.max(kept.revision - 1, stream.expiredRevision ?? 0) ? 'nothing' : 'place';
 }

@@ -121,7 +121,7 @@ export interface GroupStats {
   readonly lagMillis: number;
   /** Null means that the consumer group can go on. */
   readonly stall: GroupStall | null;
-  /** Whether the consumer group was stopped. Servers before 0.7.0 leave it out. */
+  /** Whether the consumer group was stopped. */
   readonly stopped?: boolean | undefined;
   /** The replayed events that are not settled yet, and the new events that wait behind them. */
   readonly replaying?: number | undefined;

@@ -43,7 +43,7 @@ export interface ServerProjection {
   readonly owner: string;
   /** The number of updates. */
   readonly version: number;
-  /** Identifies this definition for `replace`. It is empty if the leader is older than 0.6.0. */
+  /** Identifies this definition for `replace`. */
   readonly etag?: string;
   /** The GraveyarProjection that declares it in Kubernetes, as `namespace/name`, or else empty. */
   readonly declaredBy?: string;

@@ -22,7 +22,7 @@ export type StuckCause = keyof typeof STUCK_CAUSES | typeof SEEDING;
 export interface SnapshotProgress {
   readonly received: number;
   readonly total: number;
-  /** An estimate. There is none at first, while the transfer stands still, and before 0.6.0. */
+  /** An estimate. There is none at first, and while the transfer stands still. */
   readonly secondsLeft?: number | undefined;
 }
 
@@ -32,7 +32,7 @@ export function describeSnapshot({ received, total, secondsLeft }: SnapshotProgr
   return `${received.toLocaleString('en-US')} of ${counted(total, 'event')} (${share})`;
 }
 
-/** Returns the cause if it is a fault. Leaders before 0.6.0 pass {@link SEEDING} on to clients. */
+/** Returns the cause if it is a fault. */
 export function faultOf(cause: string | null | undefined): string | undefined {
   return cause === SEEDING || cause === null ? undefined : cause;
 }

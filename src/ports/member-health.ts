@@ -19,7 +19,7 @@ export interface DiskReport {
   readonly freeBytes: number;
   /** See `DiskLimits.reserveBytes`. */
   readonly reserveBytes: number;
-  /** The size of the file system. Members before 0.7.0 do not report it. */
+  /** The size of the file system. */
   readonly totalBytes?: number | undefined;
   /** How long a sync of the log takes. It is set only while the disk is slow. */
   readonly slowSyncMillis?: number | undefined;

@@ -50,7 +50,7 @@ export const RECORD_HEADER_BYTES = STREAM_ID;
 
 /** This flag says that the next record belongs to the same transaction. */
 const CONTINUES = 1;
-/** This flag says that the events have source positions. Releases before 0.5.0 refuse it. */
+/** This flag says that the events have source positions. */
 const HAS_SOURCE_POSITIONS = 4;
 
 /** The sizes needed to write a record: of the whole record, and of each event's message. */

@@ -6,7 +6,7 @@ import { KiB, MiB } from '../../lib/sizes.ts';
 
 /**
  * The newest version of the protocol that this member speaks. Raised when members of the old and
- * the new version cannot understand each other. Version 1 was gRPC.
+ * the new version cannot understand each other.
  */
 export const PROTOCOL_VERSION = 2;
 

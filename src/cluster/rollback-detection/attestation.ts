@@ -3,7 +3,7 @@
  * judged.
  *
  * Format: JSON, because the message is small and rare. Unknown fields are ignored, so that later
- * versions can add some.
+ * versions can add some. The defaults let a member that is too old get as far as its refusal.
  */
 import * as z from 'zod';
 import { StoreError } from '../../domain/errors.ts';
@@ -53,12 +53,9 @@ const ATTESTATION = z.object({
   recognised: z.boolean(),
   /** Includes entries that are not durable yet, because they may soon be committed. */
   logEnd: PLACE,
-  /** The sender's term. 0: its version is too old to report it. */
+  /** The sender's term. */
   term: z.int().nonnegative().default(0),
-  /**
-   * The voters as of `applied`. Empty: the sender's version is too old to report them, or it
-   * belongs to no cluster yet.
-   */
+  /** The voters as of `applied`. Empty: the sender belongs to no cluster yet. */
   voters: VOTERS,
   votersOutgoing: VOTERS,
   /**
@@ -84,7 +81,7 @@ const ATTESTATION = z.object({
   agreeing: z.int().nonnegative(),
   /** What the sender remembers of the receiver; null: nothing. */
   record: z.object({ ...START, acknowledged: PLACE }).nullable(),
-  /** The sender's system clock, in microseconds. Releases before 0.8.0 do not send it. */
+  /** The sender's system clock, in microseconds. */
   clockMicros: z.number().optional(),
   ...MEMBER_REPORT,
   /** The sender is quarantined, and asks to give up its data and join again. */

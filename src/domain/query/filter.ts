@@ -29,10 +29,7 @@ export type Filter = (
    * for queries. Consumer groups do not keep it.
    */
   readonly showsTombstones?: true;
-  /**
-   * The pattern has the further look-aheads of `look-aheads.ts`, which only KurrentDB's API takes.
-   * Releases before 0.5.0 cannot run it.
-   */
+  /** The pattern has the further look-aheads of `look-aheads.ts`, as KurrentDB's API allows. */
   readonly moreLookAheads?: true;
 };
 

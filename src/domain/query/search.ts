@@ -1,8 +1,7 @@
 /**
  * A search is a filter of several conditions, which may look into the content of events. Pure.
  *
- * Invariant: a search is never stored. Only reads and subscriptions accept it, so no member of an
- * older release can meet one that it has not refused itself.
+ * Invariant: a search is never stored. Only reads and subscriptions accept it.
  */
 import type { FieldTest } from './field-condition.ts';
 import type { Filter } from './filter.ts';

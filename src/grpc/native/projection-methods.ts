@@ -23,10 +23,7 @@ export function projectionCall(signal: AbortSignal, { admitted }: ServedCall): P
   return { signal, guard: admitted?.projections ?? null };
 }
 
-/**
- * Returns a handler for each method. The `knows…` fields of responses tell the client that this
- * server has read request fields that older releases ignore.
- */
+/** Returns a handler for each method. The SDK of 0.8.0 checks the `knows…` fields of responses. */
 export function projectionMethods(job: Projections, forwarder: Forwarder | null): Record<Key, CallFactory> {
   const atLeader = bindService(wire.ProjectionsService, forwarder);
   const method = <K extends Key>(

@@ -28,7 +28,7 @@ export interface Definition {
   readonly version: number;
   readonly script: string;
   readonly emit: boolean;
-  /** Whether the script runs under KurrentDB's rules. Release 0.3.0 would ignore this member. */
+  /** Whether the script runs under KurrentDB's rules. */
   readonly kurrentRules?: boolean | undefined;
   /** Whether the projection would have got KurrentDB's rules, had all members known them. */
   readonly lacksKurrentRules?: boolean | undefined;
@@ -231,7 +231,7 @@ export function isBeforeOutput({ end, clearing, emitFrom = 0 }: Checkpoint): boo
 export function checkpointPart(name: string, checkpoint: Checkpoint, expectedVersion: ExpectedVersion): StreamAppend {
   const { needsResetAfterErasure: isMixed, suspectRange: unsure, ...others } = checkpoint;
   const members: StoredCheckpoint = { ...others, isMixed, unsure };
-  // Release 0.3.0 would emit the history again, so it must take the projection for a stopped one.
+  // The format has `isReplaying` in place of `isStarted` while events below `emitFrom` wait.
   const isHidden = checkpoint.isStarted && isBeforeOutput(checkpoint);
   const stored = isHidden ? { ...members, isStarted: false, isReplaying: true } : members;
   return { streamId: checkpointStream(name), events: [jsonEvent(CHECKPOINT_TYPE, stored)], expectedVersion };

@@ -3,8 +3,7 @@
  * it read that source from its beginning. Here a projection has one position. Its checkpoint gets a
  * backlog instead, and its definition says what the earlier sources have covered. Pure.
  *
- * Invariant: the backlog lies below the checkpoint's `end`, which never goes back. So a leader of
- * release 0.4.0 handles no event twice, and leaves the backlog to the next leader.
+ * Invariant: the backlog lies below the checkpoint's `end`, which never goes back.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { MiB } from '../../lib/sizes.ts';

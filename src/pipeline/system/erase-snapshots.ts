@@ -49,7 +49,7 @@ export async function eraseSnapshots(
   const erasure = defined(decodeErasure(cause.data), 'a valid erasure');
   const eraser = { cause, reason: erasure.reason, system, signal };
   const older = streams.filter(({ firstPosition }) => !erased.duplicate || firstPosition <= erased.lastPosition);
-  // A leader of release 0.5.0 names only the projections that read the last erasure's stream.
+  // The caller waits for the returned erasure, so it must come last, and name the caller's stream.
   return (await eraseSnapshotsIn(older, eraser)) ? erase(streamId, erasure.ranges, eraser) : erased;
 }
 

@@ -394,7 +394,6 @@ function checkRoles(roles: readonly string[], known: StoredUser | null, director
 function userChanges(directory: AccessDirectory, value: StoredUser): readonly AccessChange[] {
   const known = directory.user(value.name);
   if (known !== null) {
-    // Members of older releases end a sign-in token only if it is revoked.
     const replaced = known.password?.salt === value.password?.salt ? null : (known.password?.salt ?? null);
     return [{ kind: 'user', value }, ...directory.tokens.filter(({ parent }) => parent === replaced).map(revocation)];
   }

@@ -30,7 +30,7 @@ export function parentOf({ user, by, proof }: Caller, directory: AccessDirectory
 
 /**
  * Returns whether the password or the token behind a sign-in token is gone. The leader revokes such
- * tokens, but a leader of an older release does not.
+ * tokens, but releases before 0.3.0 have left them stored.
  */
 export function isOrphan({ user, parent }: StoredToken, directory: AccessDirectory): boolean {
   return parent !== undefined && parent !== directory.user(user)?.password?.salt && directory.token(parent) === null;

@@ -134,7 +134,7 @@ function memberCheck(settings: Settings): CertificateCheck {
 
 /**
  * A server over a CQL database has no port for members, but may need a second certificate to
- * forward calls. Unusable files do not stop the server, because earlier releases ignored them.
+ * forward calls. Unusable files do not stop the server, because it may never forward a call.
  */
 function openCqlPeerTls(settings: Settings, context: TlsContext): TlsFiles | null {
   if (settings.tlsClientAuthority === null || settings.peerTlsCertificate === settings.tlsCertificate) return null;

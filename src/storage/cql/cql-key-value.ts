@@ -11,8 +11,7 @@
  * deposed in between deletes nothing that the next one reads. Rows that are never deleted because
  * of this take space, but no read finds them.
  *
- * Pages and large records are not written: the log has them. Neither is the garbage note, which an
- * older leader would not delete.
+ * Pages and large records are not written: the log has them. The format has no garbage note.
  */
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';

@@ -1,9 +1,8 @@
 /**
  * Keeps the indexes in the key-value store of a member's event state.
  *
- * Invariant: releases without indexes take these keys for tag entries of format 1. They delete and
- * compact such entries when they start, and before any erasure. So a member can go back to such a
- * release, and its erasures are still complete. The manifest has the first key, and goes first.
+ * Invariant: the manifest has the first key. A release without indexes deletes these keys in their
+ * order, so a state may have runs without a manifest, but no manifest without its runs.
  */
 import type { KeyValue, KeyValueReader } from '../key-value/key-value.ts';
 import { compactRange } from '../reclaim/compact-ranges.ts';

@@ -22,7 +22,7 @@ export const NOTHING_RECLAIMED: ReclaimProgress = { next: 0, end: 0, since: 0 };
 /** The value in the state. Layout: src/storage/FORMAT.md. */
 export function encodeProgress({ next, end, since, expiredAt = 0 }: ReclaimProgress): Uint8Array {
   const value = new Uint8Array(24);
-  // Older releases accept no longer value, and take any number from `end` on for a complete pass.
+  // The format has three numbers. Any first one from `end` on means a complete pass.
   writeU64(value, 0, next < end ? next : end + expiredAt);
   writeU64(value, 8, end);
   writeU64(value, 16, since);

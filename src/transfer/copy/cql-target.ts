@@ -113,7 +113,7 @@ async function claimStore(control: ControlTable, ask: Ask, purpose: CopyPurpose)
 
 /**
  * Refuses a keyspace that servers of its former store still use. They would write their heartbeats
- * into the new store, and a server of 0.2.0 would also go on serving clients.
+ * into the new store.
  */
 async function refuseServers(control: ControlTable, ask: Ask): Promise<void> {
   const running = (await ask(() => control.nodes())).filter(({ shown }) => shown !== LEFT);

@@ -44,7 +44,6 @@ export function toIntroduction(message: IntroductionMessage | undefined): Introd
     clusterId: clusterId === '' ? null : clusterId,
     initialMembers,
     knownIds,
-    // Older versions do not send it.
     featureLevel: Math.max(FIRST_LEVEL, featureLevel),
   };
 }

@@ -61,11 +61,7 @@ export function toNewGroup({
   validateGroupName(name, 'name');
   const isDelayed = (settings?.delayMillis ?? 0) > 0;
   if (isDelayed && source !== undefined) {
-    throw invalidArgument(
-      'settings.delay_millis',
-      'cannot be set with source, because older servers would ignore it',
-      'delayed_source in place of source',
-    );
+    throw invalidArgument('settings.delay_millis', 'cannot be set with source', 'delayed_source in place of source');
   }
   if (!isDelayed && delayedSource !== undefined)
     throw invalidArgument('settings.delay_millis', 'must be set with delayed_source', 'at least 1');

@@ -64,7 +64,7 @@ export type GroupChange =
   | ({ readonly kind: 'deleted'; readonly name: string } & Partial<LastCheckpoint>);
 
 const CREATED = '$group-created';
-/** Releases before 0.5.0 would ignore the delay. They do not serve a definition of this type. */
+/** The format has a type of its own for the definition of a consumer group with a delay. */
 const CREATED_DELAYED = '$group-created-delayed';
 const UPDATED = '$group-updated';
 const DELETED = '$group-deleted';

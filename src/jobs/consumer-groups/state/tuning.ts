@@ -2,8 +2,8 @@
  * The settings of persistent subscriptions. Every release stores them as they were given in the
  * annotation of the consumer group, under their names in that protocol. All functions are pure.
  *
- * Invariant: the stored `settings` stay within `GROUP_RANGES`, because earlier releases do not
- * serve a consumer group with others. A larger value takes effect from the annotation.
+ * Invariant: the stored `settings` stay within `GROUP_RANGES`, because the format allows no
+ * others. A larger value takes effect from the annotation.
  */
 import { DEFAULT_GROUP_SETTINGS, GROUP_RANGES } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';

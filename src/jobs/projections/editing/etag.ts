@@ -1,8 +1,8 @@
 /**
  * The etag of a projection, by which an edit notices that another edit has overtaken it. Pure.
  *
- * Invariant: an etag is derived from what every release stores, so it also changes with the updates
- * of an older leader. A stop, a start or a reset does not change it.
+ * Invariant: an etag is derived from the stored definition. A stop, a start or a reset does not
+ * change it.
  */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';

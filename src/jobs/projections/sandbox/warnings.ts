@@ -8,7 +8,7 @@ const TEXTS = {
   locale:
     'toLocaleString(), localeCompare() and their like ignore locales and time zones: times are in UTC, and texts sort by code point; put the local day into the event, or add the offset yourself',
   'own-rules':
-    "it runs without KurrentDB's rules, because a member was older than 0.4.0 at its creation; upgrade all members, and update it with --kurrent-rules",
+    "it runs without KurrentDB's rules, because a member was older than 0.4.0 at its creation; update it with --kurrent-rules",
   'earlier-output':
     'an earlier projection with this name had left its output, so this one may emit the same events a second time',
   metadata: 'KurrentDB also passes changes of stream metadata and deletions to $any, and this store does not',

@@ -52,7 +52,7 @@ export function databaseMailbox(session: CqlConnection, partition: string, keepM
       while (taken.has(id)) id += 1;
       if (id === end) {
         throw new Error(
-          `the leader has not collected the last ${WAITING_MAX} messages of this server: it may be overloaded, run a release before 0.4.0, or have other settings`,
+          `the leader has not collected the last ${WAITING_MAX} messages of this server: it may be overloaded, or have other settings`,
         );
       }
       await session.write([{ query: PUT, params: [partition, BigInt(id), text, number, seconds, number] }]);

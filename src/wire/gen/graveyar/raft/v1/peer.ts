@@ -71,7 +71,7 @@ export interface Failure {
   code: string;
   /** Message for people. */
   message: string;
-  /** A subcode of the error (src/domain/subcode.ts). Not set before 0.8.0. */
+  /** A subcode of the error (src/domain/subcode.ts). */
   subcode?: string | undefined;
 }
 

@@ -29,7 +29,7 @@ export async function run(cwd: string, env: Environment, command: string, ...arg
   return (await promisify(execFile)(command, args, { cwd, env, timeout: 280_000 })).stdout;
 }
 
-/** A user's shell with the Node at this path: it has nothing of the npm script that runs the tests. */
+/** A user's shell with this Node: it has nothing of the npm script that runs the tests. */
 export function userShell(scratch: string, node = process.execPath): Environment {
   const path = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
   const inherited = Object.entries(cleanEnvironment()).filter(([name]) => !name.startsWith('npm_'));

@@ -274,11 +274,11 @@ describe('imports', () => {
     expect([...folders].filter((folder) => folder !== 'main.ts' && !(folder in ARROWS))).toEqual([]);
   });
 
-  it('name existing files, with the extension .ts or .tsx', () => {
+  it('name existing files, with their extension', () => {
     const broken = sources.flatMap(({ path, imports }) =>
       imports
         .filter(isProjectFile)
-        .filter((to) => !/\.tsx?$/.test(to) || !existsSync(`${ROOT}/${to}`))
+        .filter((to) => !/\.(tsx?|js)$/.test(to) || !existsSync(`${ROOT}/${to}`))
         .map((to) => `${path} -> ${to}`),
     );
     expect(broken).toEqual([]);

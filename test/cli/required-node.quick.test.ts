@@ -1,7 +1,7 @@
 // The command runs on exactly the versions of Node that its package names.
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { manifestIn, ROOT } from '../../../../src/build/checkout.ts';
+import { manifestIn, ROOT } from '../../src/build/checkout.ts';
 
 function checkOn(version: string): { status: number | null; stderr: string } {
   const program = `Object.defineProperty(process.versions, 'node', { value: '${version}' });

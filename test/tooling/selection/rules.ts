@@ -45,7 +45,7 @@ export const CORE: readonly string[] = [
   'contract/security/visibility.slow',
   'integration/security/default-acl',
   'integration/security/tenants',
-  // The data of the last release, and the programs of all, keep working.
+  // The data and the programs of the last release keep working.
   'releases/clients',
   'releases/last-release',
   'releases/names',

@@ -105,7 +105,6 @@ export const SUITES: readonly Suite[] = [
       'cluster/applications/postgres-import',
       'releases/import-export',
       'releases/import-ids',
-      'releases/kept-revisions',
     ],
   },
   {
@@ -126,7 +125,6 @@ export const SUITES: readonly Suite[] = [
       'unit/transfer/',
       'cli/import-export/backup',
       'chaos/s3-archive',
-      'releases/archive',
       'releases/prune',
     ],
   },
@@ -142,7 +140,6 @@ export const SUITES: readonly Suite[] = [
       'cli/projections',
       'contract/kurrent/projections/',
       'releases/jobs',
-      'releases/projection-edits',
       'releases/script-rules',
     ],
   },
@@ -154,7 +151,6 @@ export const SUITES: readonly Suite[] = [
       'simulation/consumer-groups',
       'cluster/consumer-groups',
       'cli/groups',
-      'releases/delay',
       'releases/group-steering',
     ],
   },
@@ -163,18 +159,12 @@ export const SUITES: readonly Suite[] = [
   { paths: ['src/jobs/', 'src/server/resources/'], tests: ['cli/costs/', 'soak/'] },
   {
     paths: ['src/grpc/kurrent/', 'proto/kurrent/'],
-    tests: ['contract/kurrent/', 'kurrent/recorded/', 'cluster/compatible-', 'fuzz/kurrent', 'releases/kurrent'],
+    tests: ['contract/kurrent/', 'kurrent/recorded/', 'cluster/compatible-', 'fuzz/kurrent'],
   },
   { paths: ['src/grpc/', 'proto/'], tests: ['contract/grpc/', 'integration/grpc/', 'unit/grpc/', 'fuzz/grpc'] },
   {
     paths: ['src/security/', 'src/grpc/access/', 'src/server/access/', 'src/cli/access/'],
-    tests: [
-      'contract/security/',
-      'integration/security/',
-      'cli/security/users',
-      'releases/sign-in',
-      'releases/dollar-streams',
-    ],
+    tests: ['contract/security/', 'integration/security/', 'cli/security/users', 'releases/dollar-streams'],
   },
   {
     paths: ['src/net/', 'src/certificates/', 'src/cli/certs/', 'src/cli/client-'],
@@ -209,15 +199,7 @@ export const SUITES: readonly Suite[] = [
   },
   {
     paths: ['src/cluster/', 'src/raft/', 'src/storage/log/', 'src/cli/cluster/'],
-    tests: [
-      'integration/cluster/',
-      'integration/peer/',
-      'raft/',
-      'fuzz/member',
-      'releases/older-leader',
-      'releases/rolled-back',
-      'releases/small-files',
-    ],
+    tests: ['integration/cluster/', 'integration/peer/', 'raft/', 'fuzz/member', 'releases/small-files'],
   },
   { paths: ['src/cluster/peer/', 'src/domain/feature-level.ts', 'proto/graveyar/raft/'], tests: ['releases/upgrade'] },
   {

@@ -30,7 +30,7 @@ import {
 } from './read-event.ts';
 import { eventLength, writeEvent } from './write-event.ts';
 import type { StoredAppend } from './stored-append.ts';
-import { readUtf8, utf8Length, writeUtf8 } from './utf8.ts';
+import { readUtf8 } from './utf8.ts';
 
 /** Version of the layout, stored in the record's first byte. */
 export const RECORD_VERSION = 1;
@@ -67,7 +67,7 @@ export interface RecordPlan {
  * at least one event.
  */
 export function planRecord(append: DecidedAppend): RecordPlan {
-  const streamIdLength = utf8Length(append.streamId);
+  const streamIdLength = Buffer.byteLength(append.streamId);
   const { firstRevision, firstPosition, createdAt } = append;
   assert(append.events.length > 0, 'an append has at least one event');
   assert(streamIdLength <= 0xffff, () => `the stream id has ${streamIdLength} bytes, but at most 65535 are allowed`);
@@ -99,7 +99,7 @@ export function writeRecord(target: Buffer, at: number, plan: RecordPlan): void 
   writeU64(target, at + FIRST_REVISION, append.firstRevision);
   writeU64(target, at + CREATED_AT, append.createdAt);
   writeU64(target, at + STREAM_NUMBER, append.streamNumber);
-  let table = writeUtf8(target, at + STREAM_ID, append.streamId, streamIdLength);
+  let table = at + STREAM_ID + target.write(append.streamId, at + STREAM_ID, streamIdLength);
   const start = table + OFFSET_SIZE * append.events.length;
   const place = { streamId: append.streamId, streamIdLength, revision: 0, position: 0, createdAt: append.createdAt };
   let offset = start;

@@ -1,11 +1,8 @@
 /**
- * Encodes and decodes UTF-8, optimised for short ASCII strings such as ids, types and tags. Knows
- * nothing of their meaning.
+ * Decodes UTF-8, optimised for short ASCII strings such as ids, types and tags.
  */
 import { Buffer } from 'node:buffer';
 import { readRepeatedText } from '../lib/text/repeated-text.ts';
-
-export { utf8Length, writeUtf8 } from '../lib/text/write-utf8.ts';
 
 /** Decodes the bytes from `start` to `end` as UTF-8. Invalid bytes read as U+FFFD. */
 export function readUtf8(bytes: Uint8Array, start: number, end: number): string {

@@ -14,7 +14,6 @@ import {
 } from '../lib/protobuf/write-fields.ts';
 import { CanonicalEvent } from './canonical-event.ts';
 import type { ProposedEvent, RecordedEvent, SourcePosition } from '../domain/event.ts';
-import { utf8Length } from './utf8.ts';
 import {
   COMMIT,
   CONTENT_TYPE,
@@ -50,7 +49,7 @@ export function eventLength(event: ProposedEvent, place: EventPlace): number {
   length += numberLength(place.revision) + numberLength(place.position) + numberLength(place.createdAt);
   if (event instanceof CanonicalEvent) return length + event.end - event.start;
   length += textLength(event.id) + textLength(event.type) + textLength(event.contentType);
-  for (const tag of event.tags) length += fieldLength(utf8Length(tag));
+  for (const tag of event.tags) length += fieldLength(Buffer.byteLength(tag));
   if (event.sourcePosition !== undefined) length += fieldLength(sourceLength(event.sourcePosition));
   if (event.arrivesErased === true) return length + numberLength(1);
   return length + bytesLength(event.data) + bytesLength(event.metadata);
@@ -61,7 +60,7 @@ export function writeEvent(target: Buffer, at: number, event: ProposedEvent, pla
   if (event instanceof CanonicalEvent) return copyEvent(target, at, event, place);
   let offset = writeText(target, at, ID, event.id);
   offset = writeText(target, offset, TYPE, event.type);
-  for (const tag of event.tags) offset = writeUtf8Field(target, offset, TAGS, tag, utf8Length(tag));
+  for (const tag of event.tags) offset = writeUtf8Field(target, offset, TAGS, tag, Buffer.byteLength(tag));
   offset = writeText(target, offset, CONTENT_TYPE, event.contentType);
   offset = writePlace(target, offset, place);
   if (event.sourcePosition !== undefined) offset = writeSource(target, offset, event.sourcePosition);

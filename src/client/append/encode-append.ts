@@ -17,7 +17,6 @@ import {
   writeText,
   writeUtf8Field,
 } from '../../lib/protobuf/write-fields.ts';
-import { utf8Length } from '../../lib/text/write-utf8.ts';
 import { varintLength } from '../../lib/varint.ts';
 import type { Event, ExpectedVersion } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { ExpectedVersion as ExpectedVersionMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
@@ -62,7 +61,7 @@ export function encodeAppend(append: StreamAppendMessage): Uint8Array {
 
 function eventLength({ id, type, data, contentType, metadata, tags }: Event): number {
   let length = textLength(id) + textLength(type) + textLength(contentType) + bytesLength(data) + bytesLength(metadata);
-  for (const tag of tags) length += fieldLength(utf8Length(tag));
+  for (const tag of tags) length += fieldLength(Buffer.byteLength(tag));
   return length;
 }
 
@@ -72,6 +71,6 @@ function writeEvent(target: Buffer, start: number, { id, type, data, contentType
   at = writeText(target, at, CONTENT_TYPE, contentType);
   at = writeBytes(target, at, METADATA, metadata);
   // An empty tag still counts as a tag.
-  for (const tag of tags) at = writeUtf8Field(target, at, TAGS, tag, utf8Length(tag));
+  for (const tag of tags) at = writeUtf8Field(target, at, TAGS, tag, Buffer.byteLength(tag));
   return at;
 }

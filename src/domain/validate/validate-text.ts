@@ -2,12 +2,12 @@
  * Validates single values of a request: text, numbers, ids. Pure. A failure is an INVALID_ARGUMENT
  * that names the rule, and the field by its path in the gRPC request. Callers supply the paths.
  */
-import { NOT_WELL_FORMED, utf8Length } from '../../lib/text/utf8-length.ts';
 import type { EventId } from '../event.ts';
 import { StoreError } from '../errors.ts';
 import { limits } from '../limits.ts';
 import { isSystemStream } from '../removal/stream-metadata.ts';
 
+const NOT_ASCII = /[\u0080-\uffff]/;
 const CONTROL_CHARACTER = /[\u0000-\u001f\u007f-\u009f]/u;
 /** The characters of an event id. */
 export const UUID_LENGTH = 36;
@@ -33,10 +33,12 @@ export function countText(count: number): string {
  * @param field Builds the field's path; called only on failure.
  */
 export function validateText(text: string, min: number, max: number, field: () => string): number {
-  // Each code unit takes at least one byte, so text that is too long need not be scanned.
-  const bytes = text.length > max ? text.length : utf8Length(text);
+  // Each code unit takes at least one byte, so text that is too long need not be encoded.
+  const isCounted = text.length > max || !NOT_ASCII.test(text);
+  if (!isCounted && !text.isWellFormed()) throw invalidArgument(field(), 'has a lone surrogate', 'well-formed Unicode');
+  // The web page runs this too, so there is no Buffer.
+  const bytes = isCounted ? text.length : new TextEncoder().encode(text).length;
   if (bytes >= min && bytes <= max) return bytes;
-  if (bytes === NOT_WELL_FORMED) throw invalidArgument(field(), 'has a lone surrogate', 'well-formed Unicode');
   const rule = min === 0 ? `at most ${countText(max)} bytes of UTF-8` : `${min} to ${countText(max)} bytes of UTF-8`;
   const size = bytes < min ? `shorter than ${min}` : `longer than ${countText(max)}`;
   const problem = bytes === 0 ? 'must not be empty' : `is ${size} bytes`;

@@ -3,7 +3,6 @@
  * frequent for the generated code. Each writer returns the offset after what it has written. As in
  * proto3, the functions for numbers, texts and bytes leave out a value that is 0 or empty.
  */
-import { utf8Length, writeUtf8 } from '../text/write-utf8.ts';
 import { varintLength, writeVarint } from '../varint.ts';
 
 /** Bytes of a length-delimited field with this many bytes of content, even if that is 0. */
@@ -18,7 +17,7 @@ export function numberLength(value: number): number {
 
 /** Bytes that {@link writeText} writes. */
 export function textLength(text: string): number {
-  return text === '' ? 0 : fieldLength(utf8Length(text));
+  return text === '' ? 0 : fieldLength(Buffer.byteLength(text));
 }
 
 /** Bytes that {@link writeBytes} writes. */
@@ -41,7 +40,8 @@ export function writeField(target: Buffer, at: number, tag: number, content: Uin
 
 /** Like {@link writeField}, for a text that has `length` bytes in UTF-8. */
 export function writeUtf8Field(target: Buffer, at: number, tag: number, text: string, length: number): number {
-  return writeUtf8(target, writeHead(target, at, tag, length), text, length);
+  const offset = writeHead(target, at, tag, length);
+  return offset + target.write(text, offset, length);
 }
 
 /** Writes a safe integer, unless it is 0. */
@@ -51,7 +51,7 @@ export function writeNumber(target: Buffer, at: number, tag: number, value: numb
 
 /** Writes a text, unless it is empty. */
 export function writeText(target: Buffer, at: number, tag: number, text: string): number {
-  return text === '' ? at : writeUtf8Field(target, at, tag, text, utf8Length(text));
+  return text === '' ? at : writeUtf8Field(target, at, tag, text, Buffer.byteLength(text));
 }
 
 /** Writes bytes, unless there are none. */

@@ -9,7 +9,7 @@
 import { assert } from '../../lib/assert.ts';
 import { readU64, writeU32, writeU64 } from '../../lib/big-endian.ts';
 import { hashText } from '../../record/event-id-hash.ts';
-import { asBuffer, utf8Length, writeUtf8 } from '../../record/utf8.ts';
+import { asBuffer } from '../../record/utf8.ts';
 
 /**
  * The first byte of a key. 0 and 0xff stay unused, so that every kind has a neighbour below and
@@ -228,10 +228,10 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
 }
 
 function idKey(kind: number, streamId: string): Uint8Array {
-  const length = utf8Length(streamId);
+  const length = Buffer.byteLength(streamId);
   const key = Buffer.allocUnsafe(1 + length);
   key[0] = kind;
-  writeUtf8(key, 1, streamId, length);
+  key.write(streamId, 1, length);
   return key;
 }
 
@@ -243,14 +243,14 @@ function numberKey(kind: number, value: number, more = 0): Uint8Array {
 }
 
 function textKey(kind: number, text: string, value: number): Uint8Array {
-  const length = utf8Length(text);
+  const length = Buffer.byteLength(text);
   let zeros = 0;
   for (let i = 0; i < text.length; i += 1) if (text.charCodeAt(i) === 0) zeros += 1;
   const key = Buffer.allocUnsafe(1 + length + zeros + 2 + NUMBER);
   key[0] = kind;
   let at = 1;
   if (zeros === 0) {
-    at = writeUtf8(key, at, text, length);
+    at += key.write(text, at, length);
   } else {
     for (const byte of Buffer.from(text, 'utf8')) {
       key[at] = byte;

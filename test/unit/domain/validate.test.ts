@@ -7,8 +7,7 @@ import type { ProposedEvent } from '../../../src/domain/event.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { validateStreamAppend, validateTransaction } from '../../../src/domain/validate/validate-append.ts';
 import { validateFilter, validateQuery } from '../../../src/domain/validate/validate-query.ts';
-import { validateStreamId } from '../../../src/domain/validate/validate-text.ts';
-import { NOT_WELL_FORMED, utf8Length } from '../../../src/lib/text/utf8-length.ts';
+import { validateStreamId, validateText } from '../../../src/domain/validate/validate-text.ts';
 import { at, eventId, part, proposed, transaction } from '../../support/events.ts';
 import { anyText } from '../../support/texts.ts';
 
@@ -45,17 +44,17 @@ function textOf(bytes: number, character: string): string {
 
 const CHARACTERS = ['a', 'é', '漢', '😀'];
 
-describe('utf8Length', () => {
+describe('validateText', () => {
   it('returns the encoded length of every well-formed text', async () => {
     await fc.assert(
       fc.property(anyText, (text) => {
-        expect(utf8Length(text)).toBe(Buffer.byteLength(text));
+        expect(validateText(text, 0, Infinity, String)).toBe(Buffer.byteLength(text));
       }),
     );
   });
 
   it.each(['\ud800', 'a\udc00', '\ud800x', '\udc00\ud800'])('finds the lone surrogate in %j', (text) => {
-    expect(utf8Length(text)).toBe(NOT_WELL_FORMED);
+    expect(() => validateText(text, 0, 100, String)).toThrow('has a lone surrogate');
   });
 });
 

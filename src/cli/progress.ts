@@ -1,7 +1,7 @@
 /**
  * Shows the progress of a long command: a count, a rate and, if the total is known, a bar.
  */
-import { timeLeft } from '../lib/text/time-left.ts';
+import { timeLeft } from '../lib/text/quantities.ts';
 import { StatusLine } from './status-line.ts';
 import type { StatusLineOptions } from './status-line.ts';
 import { grouped } from './table.ts';
@@ -68,6 +68,6 @@ export class CommandProgress {
     const fraction = Math.min(1, Math.max(0, this.#fraction));
     const bar = `${progressBar(fraction)} ${(fraction * 100).toFixed(1)} %`;
     if (fraction === 0 || fraction === 1) return `${bar}  ${counts}  ${this.seconds.toFixed(0)} s`;
-    return `${bar}  ${counts}  ${timeLeft(1000 * this.seconds, fraction, 1 - fraction)}`;
+    return `${bar}  ${counts}  ${timeLeft((this.seconds * (1 - fraction)) / fraction)}`;
   }
 }

@@ -7,7 +7,7 @@
  * clock, or they would keep each other from following a correction.
  */
 import type { Clock } from './clock.ts';
-import { counted } from './text/quantities.ts';
+import { roughDuration } from './text/quantities.ts';
 
 /** Differences between the clocks of two members are normal up to this. */
 export const AHEAD_MICROS = 60_000_000;
@@ -59,9 +59,10 @@ export class CheckedClock implements Clock {
   /** What is or lately was wrong with the system clock, for people. */
   get problem(): string | undefined {
     const [ahead, jump] = [this.aheadMicros, this.#recent];
-    if (ahead !== 0) return `is ${sizeOf(ahead)} ${ahead > 0 ? 'ahead of' : 'behind'} the majority, whose time is used`;
+    if (ahead !== 0)
+      return `is ${roughDuration(ahead / 1e6)} ${ahead > 0 ? 'ahead of' : 'behind'} the majority, whose time is used`;
     const end = jump?.isUndone === true ? ', and has returned' : '';
-    return jump && `jumped ${jump.micros > 0 ? 'ahead' : 'back'} by ${sizeOf(jump.micros)}${end}`;
+    return jump && `jumped ${jump.micros > 0 ? 'ahead' : 'back'} by ${roughDuration(jump.micros / 1e6)}${end}`;
   }
 
   /** Takes the time that another member has just reported. Call {@link compare} afterwards. */
@@ -117,10 +118,4 @@ export function offsetOf(micros: number, clock: Clock): number {
 /** Returns whether two times or offsets differ by no more than is normal. */
 export function isNear(one: number, other: number): boolean {
   return Math.abs(one - other) <= AHEAD_MICROS;
-}
-
-function sizeOf(micros: number): string {
-  const minutes = Math.round(Math.abs(micros) / 60e6);
-  if (minutes < 120) return counted(minutes, 'minute');
-  return minutes < 48 * 60 ? counted(Math.round(minutes / 60), 'hour') : counted(Math.round(minutes / 1440), 'day');
 }

@@ -6,7 +6,7 @@ import type { SearchProgress, StoreIdentity } from '../../client/index.ts';
 import { KEY_WARNINGS } from '../../domain/query/key-warnings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { timeLeft } from '../../lib/text/time-left.ts';
+import { timeLeft } from '../../lib/text/quantities.ts';
 import { progressBar } from '../progress.ts';
 import { StatusLine } from '../status-line.ts';
 import { grouped } from '../table.ts';
@@ -63,7 +63,7 @@ export class SearchStatus {
     const { examined = 0, remaining = 0 } = this.#progress ?? {};
     if (examined === 0) return 'searching';
     const total = examined + remaining;
-    const left = timeLeft(this.#terminal.clock.monotonicMillis() - this.#startedAt, examined, remaining);
+    const left = timeLeft(((this.#terminal.clock.monotonicMillis() - this.#startedAt) / 1000) * (remaining / examined));
     return `${progressBar(examined / total)} ${left}, searched ${grouped(examined)} of ${grouped(total)} events`;
   }
 }

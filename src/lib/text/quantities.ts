@@ -26,12 +26,21 @@ export function describeDuration(millis: number): string {
   return `${whole / factor} ${name}${whole === factor ? '' : 's'}`;
 }
 
+/** Rounds a time to minutes, hours or days, without its sign: `3 hours`. */
+export function roughDuration(seconds: number): string {
+  const minutes = Math.round(Math.abs(seconds) / 60);
+  if (minutes < 120) return counted(minutes, 'minute');
+  return minutes < 48 * 60 ? counted(Math.round(minutes / 60), 'hour') : counted(Math.round(minutes / 1440), 'day');
+}
+
+/** Formats an estimate: `about 3 hours left`. */
+export function timeLeft(seconds: number): string {
+  return seconds < 60 ? 'less than a minute left' : `about ${roughDuration(seconds)} left`;
+}
+
 /** Formats an estimate as the end of a phrase: `, about 3 hours left`. Without one, it is empty. */
 export function timeLeftSuffix(seconds: number | undefined): string {
-  if (seconds === undefined) return '';
-  if (seconds < 60) return ', less than a minute left';
-  const minutes = Math.round(seconds / 60);
-  return `, about ${minutes < 120 ? counted(minutes, 'minute') : counted(Math.round(minutes / 60), 'hour')} left`;
+  return seconds === undefined ? '' : `, ${timeLeft(seconds)}`;
 }
 
 /** Says how far a long task is: `40 %, about 3 hours left`. */

@@ -78,7 +78,7 @@ function ofRole({ name, grants }: StoredRole, later: StoredRole | null): Restric
       const isKept = still.some((pattern) => covers(pattern, streams));
       if (!isKept) taken.push(`${action} on ${streams}`);
       for (const pattern of isKept ? [streams] : still.filter((one) => covers(streams, one))) {
-        left.set(pattern, (left.get(pattern) ?? new Set<AccessAction>()).add(action));
+        left.getOrInsert(pattern, new Set()).add(action);
       }
     }
   }

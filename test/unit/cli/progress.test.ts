@@ -40,7 +40,9 @@ describe('progress', () => {
     advance(1000);
     expect(written).toHaveLength(10);
     progress.update(500, 0.5);
-    expect(progress.line()).toBe(`[${'#'.repeat(12)}${'.'.repeat(12)}] 50.0 %  500 events  500/s  1 s left`);
+    expect(progress.line()).toBe(
+      `[${'#'.repeat(12)}${'.'.repeat(12)}] 50.0 %  500 events  500/s  less than a minute left`,
+    );
     progress.finish();
     expect(written.at(-1)).toBe('\n');
     expect(timers.size).toBe(0);

@@ -5,10 +5,10 @@ import { SearchStatus } from '../../../src/cli/events/search-status.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 it.each([
-  [119, '119 s left, searched 5 of 124 events'],
-  [120, '2 min left'],
-  [7199, '120 min left'],
-  [7200, '2.0 h left'],
+  [59, 'less than a minute left, searched 5 of 64 events'],
+  [60, 'about 1 minute left'],
+  [7200, 'about 2 hours left'],
+  [172_800, 'about 2 days left'],
 ])('shows the time for %i more events', (remaining, text) => {
   const [clock, stream] = [new ManualClock(), new PassThrough()];
   const streams = { stdin: stream, stdout: stream, stderr: stream };

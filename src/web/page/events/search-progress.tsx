@@ -3,8 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { counted } from '../../../lib/text/quantities.ts';
-import { timeLeft } from '../../../lib/text/time-left.ts';
+import { counted, timeLeft } from '../../../lib/text/quantities.ts';
 import { Text } from '../parts/text.tsx';
 import { monotonicMillis } from '../time.ts';
 import type { LoadedWindow } from './event-window.ts';
@@ -22,7 +21,9 @@ export function SearchProgress({ of: { value, isStopped, setStopped } }: { of: L
       <progress aria-label="Searched" value={progress} />
       <span class="note">
         {Math.floor(100 * progress)} % searched, {counted(value.events.length, 'event')} found
-        {isRunning && done > 0 && `, ${timeLeft(monotonicMillis() - start.millis, done, 1 - progress)}`}
+        {isRunning &&
+          done > 0 &&
+          `, ${timeLeft(((monotonicMillis() - start.millis) / 1000) * ((1 - progress) / done))}`}
       </span>
       <button onClick={() => setStopped(!isStopped)}>{isStopped ? 'Continue' : 'Stop'}</button>
       {value.advice !== undefined && (

@@ -5,7 +5,7 @@
  * Invariant: these events are written before any server starts on the new lineage. So they never
  * change while a server runs.
  */
-import { parseObject } from '../lib/text/raw-members.ts';
+import { decodeObject } from '../lib/text/raw-members.ts';
 import type { RecordedEvent } from './event.ts';
 
 /**
@@ -50,7 +50,7 @@ export function encodeFork({ parent: { clusterId, lineage }, position, at }: For
  * event.
  */
 function decodeFork({ type, data }: Pick<RecordedEvent, 'type' | 'data'>): ForkPoint | null {
-  const { parent, position, at } = parseObject(new TextDecoder().decode(data)) ?? {};
+  const { parent, position, at } = decodeObject(data) ?? {};
   const { clusterId, lineage } = (parent ?? {}) as Readonly<Record<string, unknown>>;
   if (type !== LINEAGE_EVENT_TYPE || typeof clusterId !== 'string' || typeof lineage !== 'string') return null;
   return isCount(position) && isCount(at) ? { parent: { clusterId, lineage }, position, at } : null;

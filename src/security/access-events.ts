@@ -9,7 +9,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
 import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
-import { parseObject } from '../lib/text/raw-members.ts';
+import { decodeObject } from '../lib/text/raw-members.ts';
 import type { StoredPassword } from './authentication/password-hasher.ts';
 import type { DefaultAclChange } from './default-acl.ts';
 import { ACTIONS } from './role.ts';
@@ -73,7 +73,7 @@ export function encodeChange({ kind, value }: AccessChange, by: string | null): 
 
 /** Decodes an event. Null: it is not a change, or this version does not understand it. */
 export function decodeChange({ type, data }: Pick<RecordedEvent, 'type' | 'data'>): AccessChange | null {
-  const members = parseObject(new TextDecoder().decode(data)) ?? {};
+  const members = decodeObject(data) ?? {};
   const { name, id } = members;
   const disabled = members['disabled'] === true;
   switch (type === '$user-removed' && disabled ? '$user' : type) {

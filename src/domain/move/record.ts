@@ -4,7 +4,7 @@
  *
  * The importer writes the record, so its content is input. What cannot be decoded counts as absent.
  */
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject } from '../../lib/text/raw-members.ts';
 import type { RecordedEvent, SourcePosition } from '../event.ts';
 import { limits } from '../limits.ts';
 import { MOVE_STREAM } from '../removal/stream-metadata.ts';
@@ -65,7 +65,7 @@ export function isTakenOver(streamId: string): boolean {
 
 /** Returns the members of the JSON object in an event of the record, or none. */
 export function membersIn(event: RecordedEvent | null): Readonly<Record<string, unknown>> {
-  return parseObject(new TextDecoder().decode(event?.data)) ?? {};
+  return decodeObject(event?.data) ?? {};
 }
 
 /** Returns null if the event has no state. */

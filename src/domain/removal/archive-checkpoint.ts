@@ -3,7 +3,7 @@
  * of it. Pure. The checkpoints are the events of one system stream, of which only the newest
  * counts.
  */
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject } from '../../lib/text/raw-members.ts';
 
 export const ARCHIVE_STREAM = '$graveyar-archive';
 export const ARCHIVE_EVENT_TYPE = '$archive-checkpoint';
@@ -44,7 +44,7 @@ export interface ArchiveCheckpoint extends ArchiveSettings {
 
 /** Decodes the data of an event. Returns null if it is not a checkpoint of this lineage. */
 export function decodeArchiveCheckpoint(data: Uint8Array, lineage: string | null): ArchiveCheckpoint | null {
-  const found = parseObject(new TextDecoder().decode(data));
+  const found = decodeObject(data);
   // Only the store writes to the stream, and later versions only add members.
   const isOwn = found?.['lineage'] === lineage && typeof found['archived'] === 'number';
   return isOwn ? (found as unknown as ArchiveCheckpoint) : null;

@@ -2,7 +2,7 @@
  * The names under which the SDK's command handlers store snapshots. The server knows them, because
  * it erases the snapshots of a stream with its events. Pure.
  */
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject } from '../../lib/text/raw-members.ts';
 import type { RecordedEvent } from '../event.ts';
 
 export const SNAPSHOT_PREFIX = 'snapshot:';
@@ -24,7 +24,7 @@ export function handlerNameIn(streamId: string): string | null {
 export function isOfHandler({ type, data, erased }: RecordedEvent): boolean {
   if (type !== SNAPSHOT_TYPE) return type === NO_SNAPSHOT_TYPE && data.length === 0;
   if (erased === true) return true;
-  const { version, first, last } = parseObject(new TextDecoder().decode(data)) ?? {};
+  const { version, first, last } = decodeObject(data) ?? {};
   return typeof version === 'number' && isReference(first) && isReference(last);
 }
 

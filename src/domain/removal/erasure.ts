@@ -5,7 +5,7 @@
  * An erased event keeps its id, type, place and time. Its data, metadata, content type and tags are
  * gone.
  */
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject } from '../../lib/text/raw-members.ts';
 import type { ProposedEvent } from '../event.ts';
 
 /** The stream of all erasures. Only the calls that erase events append to it. */
@@ -60,7 +60,7 @@ export function encodeErasure({ streamId, ranges, reason }: Erasure): Uint8Array
  * Decodes the data of an `$erasure` event. Total: invalid bytes erase nothing, on every replica.
  */
 export function decodeErasure(bytes: Uint8Array): Erasure | null {
-  const { streamId, ranges, reason } = parseObject(new TextDecoder().decode(bytes)) ?? {};
+  const { streamId, ranges, reason } = decodeObject(bytes) ?? {};
   if (typeof streamId !== 'string' || !Array.isArray(ranges)) return null;
   const read: readonly (RevisionRange | null)[] = ranges.map(readRange);
   const valid = read.filter((range) => range !== null);

@@ -7,7 +7,7 @@
  * Invariants: removed events stay removed, however the metadata changes later. The remaining events
  * are the newest ones of the stream, without gaps.
  */
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject } from '../../lib/text/raw-members.ts';
 import { readMetadataRules } from './stream-metadata.ts';
 
 const MICROS_PER_SECOND = 1_000_000;
@@ -136,7 +136,7 @@ export function encodeRetention(retention: Retention): Uint8Array {
 
 /** Decodes a retention. Total: invalid bytes remove nothing, on every replica. */
 export function decodeRetention(bytes: Uint8Array): Retention {
-  const found = parseObject(new TextDecoder().decode(bytes))?.['retention'];
+  const found = decodeObject(bytes)?.['retention'];
   if (typeof found !== 'object' || found === null) return KEEP_ALL;
   const fields = found as Record<string, unknown>;
   const { removedBelow, forgottenBelow, skippedBelow, deletedAt, removedBefore, maxCount, maxAge, state } = fields;

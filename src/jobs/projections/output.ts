@@ -11,7 +11,7 @@ import { limits } from '../../domain/limits.ts';
 import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateStreamId } from '../../domain/validate/validate-text.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject, parseObject } from '../../lib/text/raw-members.ts';
 import type { Definition } from './records.ts';
 import type { Emitted, ScriptDefinition } from './sandbox/script.ts';
 import { SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
@@ -121,7 +121,7 @@ export function outputEvent(
 /** Returns the cause with the `$correlationId` of the event that the script was handling. */
 export function withCorrelation(cause: Cause, { metadata }: RecordedEvent): Cause {
   if (metadata.length === 0) return cause;
-  const id = parseObject(new TextDecoder().decode(metadata))?.['$correlationId'];
+  const id = decodeObject(metadata)?.['$correlationId'];
   return typeof id === 'string' && CORRELATION_ID.test(id) ? { ...cause, correlationId: id } : cause;
 }
 

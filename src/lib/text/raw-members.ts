@@ -33,6 +33,11 @@ export function rawChildren(text: string, limit: number): (readonly [string | nu
   return children;
 }
 
+/** Like {@link parseObject}, for bytes in UTF-8. */
+export function decodeObject(bytes: Uint8Array | undefined): Readonly<Record<string, unknown>> | null {
+  return parseObject(new TextDecoder().decode(bytes));
+}
+
 /** Parses `text` as a JSON object; null for anything else. */
 export function parseObject(text: string): Readonly<Record<string, unknown>> | null {
   try {

@@ -6,7 +6,7 @@
  * block is deleted. So a crash leaves no block that nobody knows of.
  */
 import type { IndexDefinition } from '../../domain/query/index-definition.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject } from '../../lib/text/raw-members.ts';
 import { corruption } from '../../record/corruption.ts';
 
 /** The facts from which the numbers of a run's blocks follow. */
@@ -61,7 +61,7 @@ export interface IndexStore extends IndexReader {
 export async function readManifest(reader: IndexReader): Promise<IndexManifest | null> {
   const bytes = await reader.readManifest();
   if (bytes === null) return null;
-  const manifest: Partial<IndexManifest> | null = parseObject(new TextDecoder().decode(bytes));
+  const manifest: Partial<IndexManifest> | null = decodeObject(bytes);
   if (!Array.isArray(manifest?.indexes)) throw corruption('manifest of the indexes', 'it has no list of indexes');
   return manifest as IndexManifest;
 }

@@ -4,7 +4,7 @@
  * keyspace also gets a version that those releases refuse, because they take a rewrite for damage.
  */
 import type { Pace } from '../../lib/flow/pace.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject } from '../../lib/text/raw-members.ts';
 import { CHUNK_BYTES } from '../cql/log/group-rows.ts';
 import { emptyUnused } from '../cql/removal/leftovers.ts';
 import { NOTES } from '../cql/removal/notes.ts';
@@ -42,7 +42,7 @@ export class ChunkSweep {
   async #readSweep(): Promise<Sweep> {
     const { term, tables } = this.#parts;
     const [value = null] = await term.ask(() => tables.state.get([NOTES.sweep]));
-    const { steps, next } = (value === null ? null : parseObject(new TextDecoder().decode(value))) ?? {};
+    const { steps, next } = (value === null ? null : decodeObject(value)) ?? {};
     return typeof steps === 'number'
       ? { steps, next: typeof next === 'string' ? next : null }
       : { steps: 0, next: null };

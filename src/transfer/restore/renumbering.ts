@@ -18,7 +18,7 @@ import { decodeRetention, encodeRetention } from '../../domain/removal/retention
 import { isSystemStream, readMetadataRules, subjectOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
 import { CHECKPOINT_TYPE, LOST_CHECKPOINT } from '../../domain/server-projection.ts';
 import { defined } from '../../lib/assert.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeObject } from '../../lib/text/raw-members.ts';
 import { endOf } from '../../ports/record-source.ts';
 import { eraseEvents } from '../../record/erase-events.ts';
 import { encodeGroup } from '../../record/group.ts';
@@ -136,9 +136,7 @@ export class Renumbering {
   }
 
   #streamOf({ streamId }: { readonly streamId: string }, number: number): Stream {
-    const stream = this.#streams.get(streamId) ?? { number, next: 0, skipped: [] };
-    this.#streams.set(streamId, stream);
-    return stream;
+    return this.#streams.getOrInsertComputed(streamId, () => ({ number, next: 0, skipped: [] }));
   }
 
   #noteRemoved(streamId: string, below: number): void {
@@ -164,7 +162,7 @@ export class Renumbering {
   #translated(event: RecordedEvent): RecordedEvent {
     if (event.type === CHECKPOINT_TYPE) {
       // A projection cannot go back as a consumer group does: it would emit its events again.
-      const stored = parseObject(new TextDecoder().decode(event.data));
+      const stored = decodeObject(event.data);
       // A position that is too high would lose output for good.
       const emitFrom = Math.min(Number(stored?.['emitFrom'] ?? 0), this.#keptBelow);
       const checkpoint = { ...stored, ...LOST_CHECKPOINT, emitFrom };

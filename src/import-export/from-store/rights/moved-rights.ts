@@ -10,7 +10,7 @@ import { SYSTEM_PREFIX, WITHOUT_STORE_STATE } from '../../../domain/removal/stre
 import { ALL } from '../../../grpc/kurrent/consumer-groups/group-target.ts';
 import { RESULTS_PREFIX } from '../../../jobs/projections/output.ts';
 import { SYSTEM_NAMES } from '../../../jobs/projections/sandbox/system-scripts.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { isAction } from '../../../security/access-events.ts';
 import { mayUseProjection } from '../../../security/decide.ts';
 import { defaultNames, EVERYBODY, isView } from '../../../security/default-acl.ts';
@@ -211,9 +211,7 @@ async function loadAccess({ client: { access } }: TakeOverContext, { here }: Acc
 
 async function enabledSystemProjections({ source }: TakeOverContext): Promise<string[]> {
   const definitions = await Promise.all(SYSTEM_NAMES.map((name) => source.last(RESULTS_PREFIX + name)));
-  return SYSTEM_NAMES.filter(
-    (_, at) => parseObject(new TextDecoder().decode(definitions[at]?.data))?.['enabled'] === true,
-  );
+  return SYSTEM_NAMES.filter((_, at) => decodeObject(definitions[at]?.data)?.['enabled'] === true);
 }
 
 /** Returns the result streams that begin with `$`. The others follow the default ACL anyway. */

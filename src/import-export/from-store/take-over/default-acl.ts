@@ -9,7 +9,7 @@ import { limits } from '../../../domain/limits.ts';
 import { ACL_MEMBERS, readDocument } from '../../../domain/removal/metadata-document.ts';
 import { metadataStreamOf, subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { validateCount } from '../../../domain/validate/validate-text.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { readDefaultAcl } from '../../../security/accounts/default-acl-document.ts';
 import {
   changedDefaults,
@@ -37,7 +37,7 @@ export async function usesPolicies({ source }: TakeOverContext): Promise<boolean
   const choice = await source.last('$authorization-policy-settings');
   // The source's configuration can turn policies on too. It then writes its first policy itself.
   if (choice === null) return (await source.last('$policies')) !== null;
-  const type = parseObject(new TextDecoder().decode(choice.data))?.['streamAccessPolicyType'];
+  const type = decodeObject(choice.data)?.['streamAccessPolicyType'];
   return choice.type !== '$authorization-policy-changed' || type !== 'acl';
 }
 
@@ -111,7 +111,7 @@ async function readSettings({ source, streams, findings }: TakeOverContext, name
   }
   // Settings that were deleted or have expired may still be in force, so they count as invalid.
   const lenient = event === null ? null : readSourceMetadata({ data: event.data, contentType: 'application/json' });
-  const members = lenient?.problem === null ? parseObject(new TextDecoder().decode(lenient.document)) : null;
+  const members = lenient?.problem === null ? decodeObject(lenient.document) : null;
   const list = z.union([z.string(), z.array(z.string())]).transform((given) => [given].flat().flatMap(names));
   const acl = z.partialRecord(z.enum(MEMBERS), list).optional();
   const settings = z.object({ [USER_STREAMS]: acl, [DOLLAR_STREAMS]: acl }).parse(members);

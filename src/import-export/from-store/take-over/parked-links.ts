@@ -4,7 +4,7 @@
 import { LINK_TYPE, linkTarget } from '../../../domain/query/derived-stream.ts';
 import { nameOf } from '../../../grpc/kurrent/consumer-groups/group-target.ts';
 import { PARKED_MAX } from '../../../jobs/consumer-groups/dispatch/parking-lot.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { clip } from '../../../wire/error-details.ts';
 import type { ImportedGroup_Parked as Parked } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { TakeOverContext } from './context.ts';
@@ -33,7 +33,7 @@ export async function readParked(context: TakeOverContext, subscription: SourceS
       );
       break;
     }
-    const { reason: text, subscriptionEventNumber } = parseObject(new TextDecoder().decode(event.metadata)) ?? {};
+    const { reason: text, subscriptionEventNumber } = decodeObject(event.metadata) ?? {};
     const target = linkTarget(event.data);
     const revision = target?.streamId === stream ? target.revision : subscriptionEventNumber;
     const place = source.kind === 'stream' && typeof revision === 'number' ? revision : undefined;

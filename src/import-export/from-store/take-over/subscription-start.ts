@@ -13,7 +13,7 @@ import { compileFilter, matchesFilter } from '../../../domain/query/compiled-fil
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import { ALL, nameOf } from '../../../grpc/kurrent/consumer-groups/group-target.ts';
 import type { GroupTarget } from '../../../grpc/kurrent/consumer-groups/group-target.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { TakeOverContext } from './context.ts';
 import type { FindingsAbout } from '../findings.ts';
@@ -150,7 +150,7 @@ async function planAfter(
 /** The source's own link is asked first, because this store translates only the newest links. */
 async function linkedPosition({ source }: TakeOverContext, view: string, from: number): Promise<SourcePosition | null> {
   const [link] = await Array.fromAsync(source.read(view, { backwards: true, from, count: 1 }));
-  const { $c: commit, $p: prepare } = parseObject(new TextDecoder().decode(link?.metadata)) ?? {};
+  const { $c: commit, $p: prepare } = decodeObject(link?.metadata) ?? {};
   return typeof commit === 'number' && typeof prepare === 'number' ? { commit, prepare } : null;
 }
 

@@ -17,7 +17,7 @@ import {
 import type { PersistentSettings } from '../../../grpc/kurrent/consumer-groups/group-settings.ts';
 import { ALL, checkTarget, nameOf } from '../../../grpc/kurrent/consumer-groups/group-target.ts';
 import { readFilter } from '../../../grpc/kurrent/read/read-filter.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import type { TakeOverContext } from './context.ts';
 import { removeGroups } from './leftovers.ts';
 import { placeParked, readParked } from './parked-links.ts';
@@ -65,7 +65,7 @@ export async function takeOverSubscriptions(
 ): Promise<number> {
   const config = await context.source.last(CONFIG);
   if (config === null) return 0;
-  const entries = ENTRIES.safeParse(parseObject(new TextDecoder().decode(config.data))).data?.entries;
+  const entries = ENTRIES.safeParse(decodeObject(config.data)).data?.entries;
   if (entries === undefined)
     context.findings.needsAttention(
       KIND,

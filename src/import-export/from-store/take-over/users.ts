@@ -8,7 +8,7 @@ import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { isAfter } from '../../source/source-store.ts';
 import type { SourceEvent } from '../../source/source-store.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { decodeChange } from '../../../security/access-events.ts';
 import { checkUserChange, NAME } from '../../../security/accounts/accounts.ts';
 import { kurrentHash, matchesKurrentHash } from '../../../security/authentication/kurrent-hash.ts';
@@ -89,7 +89,7 @@ async function storeUsers(
   const rename = await renaming(context);
   for (const [name, record] of found) {
     const known = existing.get(name);
-    const there = USER.safeParse(parseObject(new TextDecoder().decode(record?.data))).data;
+    const there = USER.safeParse(decodeObject(record?.data)).data;
     if (there?.disabled === false)
       plan.users.set(name, new Set([name, ...(there.groups ?? [])].map((one) => roleFor(one, rename))));
     await unlessRefused(context, 'user', `User "${name}"`, async () => {
@@ -136,7 +136,7 @@ async function storeUser(
   rename: (name: string) => string,
 ): Promise<void> {
   const { client, findings } = context;
-  const user = USER.parse(parseObject(new TextDecoder().decode(data)));
+  const user = USER.parse(decodeObject(data));
   const groups = new Set(user.groups?.filter((group) => group !== EVERYBODY));
   // ACLs have the changed name, so a role must connect the user with that name.
   if (rename(name) !== name) groups.add(name);

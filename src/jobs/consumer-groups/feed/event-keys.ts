@@ -7,11 +7,10 @@
 import { hash } from 'node:crypto';
 import { isByCorrelation } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import type { EventSummary } from '../../../record/event-summaries.ts';
 import { readEvent } from '../../../record/read-event.ts';
 
-const DECODER = new TextDecoder();
 const HASHED = /^\$#[\w-]{16}$/u;
 /** Erased events whose key is remembered. One that is forgotten may be delivered again. */
 const CLAIMS_MAX = 4_096;
@@ -39,7 +38,7 @@ export class EventKeys {
     if (prefix === null) return streamId;
     const tag = tags.find((one) => one.startsWith(prefix));
     if (tag !== undefined || !this.#isByCorrelation) return this.current(tag ?? streamId);
-    const id = parseObject(DECODER.decode(readEvent(wire, start, end).metadata))?.[prefix];
+    const id = decodeObject(readEvent(wire, start, end).metadata)?.[prefix];
     return this.current(typeof id === 'string' || typeof id === 'number' ? `${prefix}:${id}` : streamId);
   }
 

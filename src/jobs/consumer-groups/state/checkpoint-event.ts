@@ -13,7 +13,7 @@
 import { isByCorrelation } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../domain/event.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { listedEvents } from '../dispatch/checkpoint.ts';
 import type { GroupCheckpoint, HashedEvents, MissedCounts, OpenPlace } from '../dispatch/checkpoint.ts';
 import type { PostponedKey } from '../dispatch/postponed-keys.ts';
@@ -57,18 +57,18 @@ export function importEvent(after: number | null, parked: number): ProposedEvent
 
 /** Whether a checkpoint is an {@link importEvent}. */
 export function isImportEvent({ data }: Pick<RecordedEvent, 'data'>): boolean {
-  return parseObject(new TextDecoder().decode(data))?.['isImported'] === true;
+  return decodeObject(data)?.['isImported'] === true;
 }
 
 /** Whether a checkpoint is a {@link startEvent}. Older releases did not record that. */
 export function isStartEvent({ data, revision }: Pick<RecordedEvent, 'data' | 'revision'>): boolean {
   if (revision === 0) return !isImportEvent({ data });
-  return parseObject(new TextDecoder().decode(data))?.['isStart'] === true;
+  return decodeObject(data)?.['isStart'] === true;
 }
 
 /** Decodes a checkpoint for a consumer group with these settings. Null when it is invalid. */
 export function readCheckpoint(data: Uint8Array, ordering: Ordering): GroupCheckpoint | null {
-  const { parked, missed, exact, ...places } = parseObject(new TextDecoder().decode(data)) ?? {};
+  const { parked, missed, exact, ...places } = decodeObject(data) ?? {};
   const coarse = readPlaces(places, ordering);
   if (coarse === null || !isCount(parked)) return null;
   const without = { ...coarse, parked, postponed: [], postponedEvents: 0, ...(isMissed(missed) && { missed }) };

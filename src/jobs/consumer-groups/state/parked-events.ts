@@ -6,7 +6,7 @@ import type { StreamAppend } from '../../../domain/append.ts';
 import { groupStreams } from '../../../domain/consumer-group.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { metadataStreamOf, METADATA_EVENT_TYPE } from '../../../domain/removal/stream-metadata.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import type { Parking } from '../dispatch/checkpoint.ts';
 import { jsonEvent } from '../../job-events.ts';
 import { isCount, isCounts } from './records.ts';
@@ -30,12 +30,11 @@ export interface Unparking extends Readonly<Record<UnparkReason, readonly number
 
 const PARKED = '$parked';
 const UNPARKED = '$unparked';
-const DECODER = new TextDecoder();
 const ANY = { kind: 'any' } as const;
 
 /** Decodes an entry of the stream of parked events. Null: it parks no event. */
 export function readParked({ data, revision, createdAt }: RecordedEvent): StoredParkedEvent | null {
-  const { place, key, attempts, reason, parkedAt } = parseObject(DECODER.decode(data)) ?? {};
+  const { place, key, attempts, reason, parkedAt } = decodeObject(data) ?? {};
   if (!isCount(place) || !isCount(attempts) || typeof key !== 'string' || typeof reason !== 'string') return null;
   return { id: revision, parkedAt: isCount(parkedAt) ? parkedAt : createdAt, place, key, attempts, reason };
 }
@@ -43,7 +42,7 @@ export function readParked({ data, revision, createdAt }: RecordedEvent): Stored
 /** The ids that an entry of the stream of parked events takes out. Null: it is no such entry. */
 export function readUnparked({ type, data }: RecordedEvent): readonly number[] | null {
   if (type !== UNPARKED) return null;
-  const ids = parseObject(DECODER.decode(data))?.['ids'];
+  const ids = decodeObject(data)?.['ids'];
   return isCounts(ids) ? ids : [];
 }
 

@@ -10,7 +10,7 @@ import { DEFAULT_GROUP_SETTINGS, validateGroupSettings, validateGroupSource } fr
 import type { GroupSettings, GroupSource, LastCheckpoint } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { jsonEvent } from '../../job-events.ts';
 import { STORED_SEEK } from './seek-record.ts';
 import type { StoredSeek } from './seek-record.ts';
@@ -96,7 +96,7 @@ export function changeEvent(change: GroupChange): ProposedEvent {
  * group is then not served.
  */
 export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type' | 'data'>): GroupChange | null {
-  const { name, source, settings, ...others } = parseObject(new TextDecoder().decode(data)) ?? {};
+  const { name, source, settings, ...others } = decodeObject(data) ?? {};
   if (typeof name !== 'string') return null;
   if (type === DELETED) return { kind: 'deleted', name };
   const webhook = STORED_WEBHOOK.nullish().safeParse(others['webhook']);

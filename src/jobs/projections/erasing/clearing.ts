@@ -16,7 +16,7 @@ import {
   subjectOf,
   withTruncation,
 } from '../../../domain/removal/stream-metadata.ts';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import type { StoreReads } from '../../../ports/store-reads.ts';
 import { eventsOf } from '../../../record/stored-append.ts';
 import { jsonEvent } from '../../job-events.ts';
@@ -63,7 +63,7 @@ export interface Origin {
 
 /** Returns null for the erasure of a user. */
 export function originOf({ metadata }: RecordedEvent): Origin | null {
-  const members = parseObject(new TextDecoder().decode(metadata));
+  const members = decodeObject(metadata);
   return typeof members?.['projection'] === 'string' ? (members as unknown as Origin) : null;
 }
 

@@ -9,7 +9,7 @@
  * later leader finds all that an earlier one can still do, however late its writes arrive.
  */
 import * as z from 'zod';
-import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { corruption } from '../../../record/corruption.ts';
 import { writeU64 } from '../../../lib/big-endian.ts';
 import type { FencedLog, RowGroup } from '../log/fenced-log.ts';
@@ -70,7 +70,7 @@ export class IntentLog {
     const earlier: PartRange = { part: PART, gte: rowOf(0, 0), lt: rowOf(log.epoch, 0) };
     const rows = await ask(() => table.scan(earlier, { limit: ROWS_MAX, reverse: false, keysOnly: false }));
     for (const { value } of rows) {
-      const { data } = ENTRY.safeParse(parseObject(new TextDecoder().decode(value)));
+      const { data } = ENTRY.safeParse(decodeObject(value));
       if (data === undefined)
         throw corruption('intent log of an earlier leader', `its ${value.length} bytes are invalid`);
       await cleanUp(data);

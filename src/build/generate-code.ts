@@ -5,7 +5,16 @@
  * changes nothing, and fails if a committed file is outdated.
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempDisposableSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -78,28 +87,25 @@ async function derivedFiles(): Promise<[path: string, text: string][]> {
   return [...versionedFiles(), ...(await chartFiles(root)), ...(await referenceFiles())];
 }
 
-const directory = mkdtempSync(join(tmpdir(), 'graveyar-generate-'));
-try {
-  generate(directory);
-  if (process.argv.includes('--check')) {
-    const stale = [
-      ...differences(files(join(directory, TARGET)), files(join(root, TARGET))),
-      ...(await derivedFiles())
-        .filter(([path, text]) => !existsSync(join(root, path)) || readFileSync(join(root, path), 'utf8') !== text)
-        .map(([path]) => path),
-    ];
-    if (stale.length > 0) {
-      console.error(`generated code is outdated; run "npm run generate" and commit:\n  ${stale.join('\n  ')}`);
-      process.exitCode = 1;
-    }
-  } else {
-    rmSync(join(root, TARGET), { recursive: true, force: true });
-    cpSync(join(directory, TARGET), join(root, TARGET), { recursive: true });
-    for (const [path, text] of await derivedFiles()) {
-      mkdirSync(dirname(join(root, path)), { recursive: true });
-      writeFileSync(join(root, path), text);
-    }
+using scratch = mkdtempDisposableSync(join(tmpdir(), 'graveyar-generate-'));
+const directory = scratch.path;
+generate(directory);
+if (process.argv.includes('--check')) {
+  const stale = [
+    ...differences(files(join(directory, TARGET)), files(join(root, TARGET))),
+    ...(await derivedFiles())
+      .filter(([path, text]) => !existsSync(join(root, path)) || readFileSync(join(root, path), 'utf8') !== text)
+      .map(([path]) => path),
+  ];
+  if (stale.length > 0) {
+    console.error(`generated code is outdated; run "npm run generate" and commit:\n  ${stale.join('\n  ')}`);
+    process.exitCode = 1;
   }
-} finally {
-  rmSync(directory, { recursive: true, force: true });
+} else {
+  rmSync(join(root, TARGET), { recursive: true, force: true });
+  cpSync(join(directory, TARGET), join(root, TARGET), { recursive: true });
+  for (const [path, text] of await derivedFiles()) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  }
 }

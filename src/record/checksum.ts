@@ -27,11 +27,7 @@ const known = new WeakMap<Uint8Array, number>();
  */
 export function checksumOfFixed(bytes: Uint8Array, previous = 0): number {
   if (bytes.length < KNOWN_BYTES_MIN) return checksum(bytes, previous);
-  let own = known.get(bytes);
-  if (own === undefined) {
-    own = checksum(bytes);
-    known.set(bytes, own);
-  }
+  const own = known.getOrInsertComputed(bytes, () => checksum(bytes));
   return joinChecksums(previous, own, bytes.length);
 }
 

@@ -56,8 +56,7 @@ export class MemberContacts {
 
   answered(id: number, voters: readonly number[]): void {
     const now = this.#clock.monotonicMillis();
-    const due = this.#due.get(id) ?? now + this.#lateMillis;
-    this.#due.set(id, due);
+    const due = this.#due.getOrInsert(id, now + this.#lateMillis);
     // A member that has no configuration yet asks nobody.
     this.#contacts.set(id, { kind: now > due && voters.length > 0 ? 'one-way' : 'two-way', voters });
     this.#listener();

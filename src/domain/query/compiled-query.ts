@@ -46,11 +46,7 @@ export class CompiledQuery {
       const distinct = new Set(tags);
       if (distinct.size === 0) this.#tagless |= bit;
       this.#wanted[item] = distinct.size;
-      for (const tag of distinct) {
-        const items = this.#byTag.get(tag);
-        if (items === undefined) this.#byTag.set(tag, [item]);
-        else items.push(item);
-      }
+      for (const tag of distinct) this.#byTag.getOrInsert(tag, []).push(item);
     }
   }
 

@@ -220,12 +220,7 @@ export class CallGate {
   #addressOf(base: Call): string {
     const { session } = base.stream;
     if (session === undefined) return '';
-    let address = this.#addresses.get(session);
-    if (address === undefined) {
-      address = session.socket.remoteAddress ?? '';
-      this.#addresses.set(session, address);
-    }
-    return address;
+    return this.#addresses.getOrInsertComputed(session, () => session.socket.remoteAddress ?? '');
   }
 }
 

@@ -22,8 +22,7 @@ const sessions = new WeakMap<Http2Session, { readonly state: SessionState | null
 
 /** To be called for each new stream. Returns whether it has replaced the Map. */
 export function streamBegun(session: Http2Session): boolean {
-  let known = sessions.get(session);
-  if (known === undefined) sessions.set(session, (known = { state: stateOf(session), begun: 0 }));
+  const known = sessions.getOrInsertComputed(session, () => ({ state: stateOf(session), begun: 0 }));
   const { state } = known;
   if (state === null || ++known.begun < STREAMS_MIN + STREAMS_FOR_EACH_ENTRY * state.streams.size) return false;
   known.begun = 0;

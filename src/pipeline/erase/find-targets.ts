@@ -134,9 +134,7 @@ async function search(
       // Later events are searched again after the last erasure, and must not count twice.
       if (near.takes(event, position < cursor.end)) continue;
       if (position >= cursor.end) return { matches, next: done, appendedMeanwhile: true };
-      const revisions = matches.get(streamId) ?? [];
-      revisions.push(revision);
-      matches.set(streamId, revisions);
+      matches.getOrInsert(streamId, []).push(revision);
       count += 1;
       const isFull = count === MATCHES_AT_ONCE || matches.size === BATCH_STREAMS;
       if (isFull) return { matches, next: { ...cursor, from: position + 1 } };

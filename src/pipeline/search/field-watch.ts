@@ -57,9 +57,7 @@ export class FieldWatch {
   /** Returns the state of a field, for its tests to update. */
   field(source: string, keys: readonly string[]): WatchedField {
     const name = JSON.stringify([source, keys]);
-    const field = this.#fields.get(name) ?? { source, keys, ...UNKNOWN };
-    this.#fields.set(name, field);
-    return field;
+    return this.#fields.getOrInsertComputed(name, () => ({ source, keys, ...UNKNOWN }));
   }
 
   /** Notes a value that a condition has refused. A blank one serves only until there is another. */

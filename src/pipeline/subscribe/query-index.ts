@@ -68,9 +68,7 @@ export class QueryIndex {
 }
 
 function file(index: Map<string, Map<Route, QueryFilter>>, key: string, route: Route, filter: QueryFilter): void {
-  const routes = index.get(key);
-  if (routes === undefined) index.set(key, new Map([[route, filter]]));
-  else routes.set(route, filter);
+  index.getOrInsertComputed(key, () => new Map()).set(route, filter);
 }
 
 function unfile(index: Map<string, Map<Route, QueryFilter>>, key: string, route: Route): void {

@@ -38,9 +38,7 @@ export class RefusalCounts {
     const hasRoom = counts.size < COUNTS_MAX || counts.has(JSON.stringify(own));
     const fields = hasRoom ? own : { user: null, by: null, address: 'others', outcome };
     const key = JSON.stringify(fields);
-    const count = counts.get(key) ?? { fields, refusals: 0 };
-    count.refusals += 1;
-    counts.set(key, count);
+    counts.getOrInsert(key, { fields, refusals: 0 }).refusals += 1;
     this.#cancel ??= this.#clock.setTimer(REPORT_MILLIS, this.flush);
   }
 

@@ -148,9 +148,7 @@ export class RemovedRecords {
   #positionAt(micros: number): Promise<number> {
     if (micros <= 0) return Promise.resolve(0);
     if (this.#positions.size >= TIMES_MAX) this.#positions.clear();
-    const position = this.#positions.get(micros) ?? positionAtTime(this.#view, micros);
-    this.#positions.set(micros, position);
-    return position;
+    return this.#positions.getOrInsertComputed(micros, () => positionAtTime(this.#view, micros));
   }
 
   async *#scan({ gte: first, lt }: KeyRange): AsyncGenerator<readonly KeyValueEntry[]> {

@@ -84,8 +84,7 @@ export class ForgottenPositions {
   #setBits(from: number, to: number): void {
     for (let position = from; position < to; position += 1) {
       const piece = Math.floor(position / PIECE);
-      let bits = this.#bits.get(piece);
-      if (bits === undefined) this.#bits.set(piece, (bits = new Uint8Array(PIECE / 8)));
+      const bits = this.#bits.getOrInsertComputed(piece, () => new Uint8Array(PIECE / 8));
       const place = position % PIECE;
       bits[place >>> 3] = (bits[place >>> 3] ?? 0) | (1 << (place & 7));
     }

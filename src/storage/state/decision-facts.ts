@@ -176,9 +176,8 @@ async function verify(
     if (item instanceof RemovedRange || !hasIds) continue;
     const ordinal = position - item.firstPosition;
     if (item.streamNumber !== streamNumber || item.eventId(ordinal) !== event.id) continue;
-    const ofStream = revisions.get(streamId) ?? new Map<EventId, number>();
+    const ofStream = revisions.getOrInsertComputed(streamId, () => new Map<EventId, number>());
     ofStream.set(event.id, Math.max(ofStream.get(event.id) ?? 0, item.firstRevision + ordinal));
-    revisions.set(streamId, ofStream);
   }
 }
 

@@ -33,22 +33,16 @@ export function createCallMetrics(metrics: MetricsRegistry): CallObserver {
     registers: [metrics.registry],
   });
   const methods = new Map<string, MethodMetrics>();
-  const metricsOf = (method: string): MethodMetrics => {
-    let found = methods.get(method);
-    if (found === undefined) {
-      found = { inFlight: inFlight.add({ method }), seconds: seconds.add({ method }), byCode: new Map() };
-      methods.set(method, found);
-    }
-    return found;
-  };
+  const metricsOf = (method: string): MethodMetrics =>
+    methods.getOrInsertComputed(method, () => ({
+      inFlight: inFlight.add({ method }),
+      seconds: seconds.add({ method }),
+      byCode: new Map(),
+    }));
   const finish = (method: string, code: number, millis: number): MethodMetrics => {
     const found = metricsOf(method);
     found.seconds.observe(millis / 1000);
-    let series = found.byCode.get(code);
-    if (series === undefined) {
-      series = calls.add({ method, code: CODES[code] ?? 'UNKNOWN' });
-      found.byCode.set(code, series);
-    }
+    const series = found.byCode.getOrInsertComputed(code, () => calls.add({ method, code: CODES[code] ?? 'UNKNOWN' }));
     series.value += 1;
     return found;
   };

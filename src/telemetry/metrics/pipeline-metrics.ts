@@ -77,12 +77,5 @@ function createQueueMetrics(metrics: MetricsRegistry): Pick<PipelineObserver, 'q
 /** Returns the series of an outcome, which it adds when the outcome first occurs. */
 function byOutcome(metric: FastMetric<NumberSeries>): (outcome: string) => NumberSeries {
   const found = new Map<string, NumberSeries>();
-  return (outcome) => {
-    let series = found.get(outcome);
-    if (series === undefined) {
-      series = metric.add({ outcome });
-      found.set(outcome, series);
-    }
-    return series;
-  };
+  return (outcome) => found.getOrInsertComputed(outcome, () => metric.add({ outcome }));
 }

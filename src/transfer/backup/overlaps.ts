@@ -20,7 +20,7 @@ export async function assertOneHistory(archive: Archive, end = Infinity): Promis
     for (const { file: higher, from } of links.slice(linkAt(links, file.from), linkAt(links, file.to - 1) + 1)) {
       if (higher === file || from >= end || agreeing.get(file)?.has(higher.name) === true) continue;
       const position = await firstDifference(archive, file, higher);
-      if (position === null) agreeing.set(file, (agreeing.get(file) ?? new Set<string>()).add(higher.name));
+      if (position === null) agreeing.getOrInsert(file, new Set()).add(higher.name);
       else if (position < end) {
         throw new MixedHistories(
           `two stores with lineage ${archive.manifest.lineage} have written to ${archive.target.url}: the files ${file.name} and ${higher.name} have different events at position ${position}; stop the copy, and move its files away, or use a new target`,

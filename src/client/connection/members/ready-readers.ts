@@ -78,9 +78,7 @@ export class ReadyReaders {
   }
 
   #check(member: Connection): Promise<boolean> {
-    const check = this.#checks.get(member) ?? this.#ask(member).finally(() => this.#checks.delete(member));
-    this.#checks.set(member, check);
-    return check;
+    return this.#checks.getOrInsertComputed(member, () => this.#ask(member).finally(() => this.#checks.delete(member)));
   }
 
   async #ask(member: Connection): Promise<boolean> {

@@ -67,11 +67,7 @@ export class ClientTable {
   /** Lists the worst clients. `open` are the live calls. */
   list(member: string, open: Iterable<CallOwner & { readonly method: string }>): ClientList {
     const rows = new Map<string, Counts>();
-    const rowOf = (key: string): Counts => {
-      const row = rows.get(key) ?? { connections: 0, calls: new Map() };
-      rows.set(key, row);
-      return row;
-    };
+    const rowOf = (key: string): Counts => rows.getOrInsertComputed(key, () => ({ connections: 0, calls: new Map() }));
     for (const { key } of this.#connections.values()) rowOf(key).connections += 1;
     for (const call of open) {
       const { calls } = rowOf(keyOf(call));

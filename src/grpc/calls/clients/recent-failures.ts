@@ -79,8 +79,7 @@ export class RecentFailures {
   sums(): Map<string, Failures> {
     const sums = new Map<string, Failures>();
     for (const [client, failures] of this.#recent().flatMap(({ clients }) => [...clients])) {
-      const sum = sums.get(client) ?? noFailures();
-      sums.set(client, sum);
+      const sum = sums.getOrInsertComputed(client, noFailures);
       sum.conflicts += failures.conflicts;
       sum.refusals += failures.refusals;
       for (const entry of failures.streams) count(sum.streams, ...entry);

@@ -20,8 +20,7 @@ export class RefusedStreams {
   refuse(stream: ServerHttp2Stream): void {
     const { session } = stream;
     if (session === undefined) return;
-    const own = this.#bySession.get(session) ?? { count: 0 };
-    this.#bySession.set(session, own);
+    const own = this.#bySession.getOrInsertComputed(session, () => ({ count: 0 }));
     if (this.#count >= REFUSED_MAX && own.count >= REFUSED_EACH_MAX) {
       session.destroy(new Error('the server is overloaded, and the client keeps beginning calls that are refused'));
       return;

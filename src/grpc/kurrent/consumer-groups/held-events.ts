@@ -28,9 +28,7 @@ export class HeldEvents {
   /** Records a delivery of the event `id`. */
   add(id: string, delivery: number, dueAt: number): void {
     this.#held.set(delivery, { id, delivery, dueAt });
-    const others = this.#deliveries.get(id);
-    if (others === undefined) this.#deliveries.set(id, [delivery]);
-    else others.push(delivery);
+    this.#deliveries.getOrInsert(id, []).push(delivery);
   }
 
   /** The oldest delivery of the event, which is no longer held then; null when there is none. */

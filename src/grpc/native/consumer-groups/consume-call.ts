@@ -43,8 +43,7 @@ export class ConsumeCall extends ConsumingCall {
   /** A call whose connection has broken unnoticed would hold its events until they are overdue. */
   #replaceEarlier({ group, consumerId = '' }: ConsumerRequest): void {
     if (consumerId === '' || this.ended) return;
-    const calls = identified.get(this.groupsOf) ?? new Map<string, ConsumeCall>();
-    identified.set(this.groupsOf, calls);
+    const calls = identified.getOrInsertComputed(this.groupsOf, () => new Map<string, ConsumeCall>());
     const key = JSON.stringify([this.admitted?.caller?.user, group, consumerId]);
     calls.get(key)?.fail(notServing('a later call has joined with the same consumer_id'));
     calls.set(key, this);

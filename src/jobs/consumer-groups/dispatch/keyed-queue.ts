@@ -35,11 +35,13 @@ export class KeyedQueue implements EventQueue {
   }
 
   add(entry: DispatchEntry): void {
-    let lane = this.#lanes.get(entry.key);
-    if (lane === undefined) {
-      lane = { slot: slotOf(entry.key), entries: [], isQueued: false, middle: null, first: null };
-      this.#lanes.set(entry.key, lane);
-    }
+    const lane = this.#lanes.getOrInsertComputed(entry.key, () => ({
+      slot: slotOf(entry.key),
+      entries: [],
+      isQueued: false,
+      middle: null,
+      first: null,
+    }));
     const { entries } = lane;
     // Nearly always the last one: only events that were parked come back before later ones.
     let at = entries.length;

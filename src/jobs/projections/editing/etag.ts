@@ -16,9 +16,10 @@ const etags = new WeakMap<Definition, string>();
 /** Returns the etag. It covers the content, because a restore lets a version occur twice. */
 export function etagOf(definition: Definition): string {
   const { script, emit, kurrentRules = false, version } = definition;
-  const etag = etags.get(definition) ?? prefixOf(definition, version) + digest(script, emit, kurrentRules);
-  etags.set(definition, etag);
-  return etag;
+  return etags.getOrInsertComputed(
+    definition,
+    () => prefixOf(definition, version) + digest(script, emit, kurrentRules),
+  );
 }
 
 /** Throws PROJECTION_CHANGED, unless the etag is current or the edit repeats the last update. */

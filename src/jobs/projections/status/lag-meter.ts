@@ -34,8 +34,7 @@ export class LagMeter {
     await waitAtMost(clock, WAIT_MILLIS, this.#measuring);
     return runners.map((runner) => {
       const facts = statusInMemory(runner);
-      const last = this.#last.get(runner) ?? { lagMillis: 0, lagPositions: 0, at: began };
-      this.#last.set(runner, last);
+      const last = this.#last.getOrInsertComputed(runner, () => ({ lagMillis: 0, lagPositions: 0, at: began }));
       const lagPositions = store.appliedEnd - 1 - (facts.position ?? -1);
       if (lagPositions === 0) return { ...facts, lagPositions, lagMillis: 0 };
       if (last.at > began) return { ...facts, ...last };

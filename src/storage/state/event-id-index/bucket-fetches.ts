@@ -21,13 +21,13 @@ export class BucketFetches {
 
   /** Adds the lookup with this index, of a hash with these halves. */
   add(run: LiveRun, bucket: number, index: number, high: number, low: number): void {
-    let ofRun = this.#byRun.get(run);
-    if (ofRun === undefined) this.#byRun.set(run, (ofRun = new Map<number, Fetch>()));
-    let fetch = ofRun.get(bucket);
-    if (fetch === undefined) {
-      fetch = { run, bucket, key: eventIdBucketKey(run.level, run.run, bucket), askers: [] };
-      ofRun.set(bucket, fetch);
-    }
+    const ofRun = this.#byRun.getOrInsertComputed(run, () => new Map<number, Fetch>());
+    const fetch = ofRun.getOrInsertComputed(bucket, () => ({
+      run,
+      bucket,
+      key: eventIdBucketKey(run.level, run.run, bucket),
+      askers: [],
+    }));
     fetch.askers.push(index, high, low);
   }
 }

@@ -8,7 +8,6 @@ import {
   WrongExpectedVersionError,
 } from '../../../../src/client/index.ts';
 import type { CommandHandler, CommandHandlerOptions, Decider, GraveyarClient } from '../../../../src/client/index.ts';
-import { withResolvers } from '../../../../src/lib/with-resolvers.ts';
 import { startTestStore } from '../../../../src/testing/index.ts';
 import type { TestStore } from '../../../../src/testing/index.ts';
 import { account, moved, Overdrawn, WatchedClient } from '../../../support/client/accounts.ts';
@@ -248,7 +247,7 @@ describe('conflicts', () => {
 
   it('do not hold a waiting command beyond its deadline or its signal, nor other streams', async () => {
     const accounts = handler();
-    const [reached, released] = [withResolvers<undefined>(), withResolvers<undefined>()];
+    const [reached, released] = [Promise.withResolvers<undefined>(), withResolvers<undefined>()];
     client.beforeAppend(() => (reached.resolve(undefined), released.promise));
     const slow = accounts.handle('a', [1]);
     await reached.promise;

@@ -2,6 +2,7 @@
  * A second store on the node, in a namespace of its own, beside the one of the run.
  */
 import type { GraveyarCluster } from '../../operator/api/graveyar-cluster.ts';
+import { PodHistory } from '../tooling/kubernetes/pod-history.ts';
 import type { Pod } from '../tooling/kubernetes/pod-history.ts';
 import { imageValues, STORE, unsettled } from './test-cluster.ts';
 import type { Image, TestCluster } from './test-cluster.ts';
@@ -70,8 +71,16 @@ export class OtherStore {
   }
 
   async pods(): Promise<readonly Pod[]> {
-    const path = `/api/v1/namespaces/${this.namespace}/pods?labelSelector=graveyar.dev/member`;
-    return (await this.#cluster.node.plane.api.list(path)) as readonly Pod[];
+    return (await this.#cluster.node.plane.api.list(this.#podsPath)) as readonly Pod[];
+  }
+
+  /** Begins to record the changes of its members' pods. */
+  podHistory(): PodHistory {
+    return new PodHistory(this.#cluster.node.plane.api, this.#podsPath);
+  }
+
+  get #podsPath(): string {
+    return `/api/v1/namespaces/${this.namespace}/pods?labelSelector=graveyar.dev/member`;
   }
 
   async settled(replicas: number, image?: Image): Promise<void> {

@@ -22,13 +22,14 @@ import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
 import { npmProgram } from '../tooling/npm-programs.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
 import { cassandraJars, cassandraJava } from '../support/cql/cassandra-files.ts';
+import { LAST_RELEASE } from '../support/releases/checkout.ts';
 import { CONDA_VERSIONS } from '../tooling/kubernetes/versions.ts';
 import { loadCompatibleSdk } from './phases/compatible-client.ts';
 import { OtherStore } from './other-store.ts';
 import { cqlPhases } from './phases/cql-phases.ts';
 import { phases } from './phases/phases.ts';
 import type { Phase } from './phases/phases.ts';
-import { RELEASE, RELEASED } from './phases/release-upgrade.ts';
+import { RELEASED } from './phases/release-upgrade.ts';
 import { formatReport, isGood } from './report.ts';
 import type { PhaseReport, Report } from './report.ts';
 import type { Scene } from './scene.ts';
@@ -82,7 +83,7 @@ async function outside(): Promise<number> {
   const { archive, bytes: imageBytes } = await buildImage(IMAGES[0].tag);
   const only = values.only ?? [];
   const isUpgraded = chosen(form, only).some(({ apart }) => apart === RELEASED);
-  const archives = [archive, ...(isUpgraded ? [await buildReleaseImage(RELEASE)] : [])];
+  const archives = [archive, ...(isUpgraded ? [await buildReleaseImage(LAST_RELEASE)] : [])];
   const scratch = mkdtempSync(join(tmpdir(), 'graveyar-e2e-'));
   const report = join(scratch, 'report.json');
   try {

@@ -2,6 +2,7 @@
  * The phases of a run, one function each. A client appends meanwhile. A phase resolves when the
  * store has settled again, and throws if that takes too long. The runner checks the appends.
  */
+import { LAST_RELEASE } from '../../support/releases/checkout.ts';
 import { Application } from './application.ts';
 import { useCompatibleClient } from './compatible-client.ts';
 import { evictMembers } from './evict-members.ts';
@@ -10,7 +11,7 @@ import { deleteCopies, startCopies } from './copied-volumes.ts';
 import { followFirstSteps } from './first-steps.ts';
 import { hibernate } from './hibernation.ts';
 import { labelMillis } from './leader-label.ts';
-import { RELEASE, RELEASED, upgradeRelease } from './release-upgrade.ts';
+import { RELEASED, upgradeRelease } from './release-upgrade.ts';
 import { replaceAuthority } from './replaced-authority.ts';
 import { restoreBackup } from './restored-backup.ts';
 import { upgrade } from './rolling-upgrade.ts';
@@ -45,7 +46,7 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
   const application = new Application();
   const all: Phase[] = [
     { name: 'first steps of the manual', run: followFirstSteps, short: true, needs: 0, alone: true },
-    { name: `upgrade from ${RELEASE}`, run: upgradeRelease, needs: 0, apart: RELEASED },
+    { name: `upgrade from ${LAST_RELEASE}`, run: upgradeRelease, needs: 0, apart: RELEASED },
     { name: 'small volumes: fill them', run: fillVolumes, needs: 0, apart: FILLING },
     { name: 'small volumes: replace them by larger ones', run: replaceVolumes, needs: 0, apart: FIXED },
     { name: 'install, one member', run: install, short: true },

@@ -3,7 +3,7 @@
  * last and after a leadership transfer.
  */
 import { isReady, labelled } from '../../tooling/kubernetes/pod-history.ts';
-import type { Pod, PodsAt } from '../../tooling/kubernetes/pod-history.ts';
+import type { Pod, PodHistory, PodsAt } from '../../tooling/kubernetes/pod-history.ts';
 import { beganToLead } from './leader-label.ts';
 import { appendsGoOn, MEMBERS } from '../scene.ts';
 import type { Scene } from '../scene.ts';
@@ -21,14 +21,26 @@ interface Replacement {
 
 export async function upgrade(scene: Scene): Promise<void> {
   const { cluster, images, note } = scene;
-  const history = cluster.podHistory();
+  const replaced = await replacedOneAtATime(scene, cluster.podHistory(), async () => {
+    await cluster.installOperator(images[1]);
+    await cluster.installStore(images[1], MEMBERS);
+    await cluster.settled(MEMBERS, images[1]);
+  });
+  note(await leaderLast(cluster, replaced));
+  await appendsGoOn(scene);
+}
+
+/** Checks that `work` replaces each pod of the history once, and one at a time. Stops the history. */
+export async function replacedOneAtATime(
+  { cluster, note }: Scene,
+  history: PodHistory,
+  work: () => Promise<void>,
+): Promise<readonly Replacement[]> {
   try {
     await cluster.until('the watch to start', () =>
       Promise.resolve(whole(history.states).length > 0 ? null : 'not yet'),
     );
-    await cluster.installOperator(images[1]);
-    await cluster.installStore(images[1], MEMBERS);
-    await cluster.settled(MEMBERS, images[1]);
+    await work();
     let replaced: readonly Replacement[] = [];
     await cluster.until('the watch to report all replacements', () => {
       replaced = replacements(whole(history.states));
@@ -36,11 +48,10 @@ export async function upgrade(scene: Scene): Promise<void> {
     });
     note(`replaced in this order: ${replaced.map(({ pod }) => pod).join(', ')}`);
     checkOneAtATime(whole(history.states), replaced);
-    note(await leaderLast(cluster, replaced));
+    return replaced;
   } finally {
     history.stop();
   }
-  await appendsGoOn(scene);
 }
 
 /** The states since all members were ready. */

@@ -42,6 +42,8 @@ export class PlayedNode {
   readonly #addresses = new Map<string, string>();
   /** Names of pods that must not start yet. */
   readonly held = new Set<string>();
+  /** How often the server has started, by the name of its pod. */
+  readonly starts = new Map<string, number>();
   readonly problems: string[] = [];
   /** Size limit of volume expansion; null for none. */
   largestVolume: string | null = null;
@@ -230,6 +232,7 @@ export class PlayedNode {
       running.exit = { code };
     });
     this.#pods.set(uid, running);
+    this.starts.set(name, (this.starts.get(name) ?? 0) + 1);
     await this.#tell(pod, running, path);
   }
 

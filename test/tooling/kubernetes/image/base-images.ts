@@ -1,14 +1,13 @@
 /**
  * Builds the two images that the Dockerfile starts from: a minimal Debian, and the same with Node
- * and npm. Debian comes from the mirror of this machine's apt, through debootstrap; Node from
- * node_modules; npm from this machine. They are built once, and their names contain the versions.
+ * and npm. Debian comes from the mirror of this machine's apt, through debootstrap; Node and
+ * npm from this machine. They are built once, and their names contain the versions.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defined } from '../../../../src/lib/assert.ts';
-import { ROOT } from '../../source-tree.ts';
 import type { Buildah } from './buildah.ts';
 import { runCommand } from './buildah.ts';
 import { machineNpm } from './machine-settings.ts';
@@ -37,7 +36,7 @@ const LEFT_OUT = [
 export async function baseImages(buildah: Buildah): Promise<BaseImages> {
   const npm = machineNpm();
   const base = `localhost/graveyar-base:${SUITE}-${VERSION}`;
-  const build = `localhost/graveyar-build:${SUITE}-${VERSION}-node-${versionOf(join(ROOT, 'node_modules', 'node'))}-npm-${versionOf(npm)}`;
+  const build = `localhost/graveyar-build:${SUITE}-${VERSION}-node-${process.versions.node}-npm-${versionOf(npm)}`;
   if (!(await buildah.has(base))) await inScratch((folder) => makeDebian(buildah, base, folder));
   if (!(await buildah.has(build))) await inScratch((folder) => addNode(buildah, { base, build }, npm, folder));
   return { base, build };
@@ -59,7 +58,7 @@ async function makeDebian(buildah: Buildah, image: string, scratch: string): Pro
 async function addNode(buildah: Buildah, { base, build }: BaseImages, npm: string, scratch: string): Promise<void> {
   const local = join(scratch, 'usr', 'local');
   mkdirSync(join(local, 'bin'), { recursive: true });
-  cpSync(join(ROOT, 'node_modules', 'node', 'bin', 'node'), join(local, 'bin', 'node'));
+  cpSync(process.execPath, join(local, 'bin', 'node'));
   // Node needs this library. The base must lack it, as the official one does.
   const libatomic = execFileSync('dpkg', ['--listfiles', 'libatomic1'], { encoding: 'utf8' }).match(/.*\.so\.1$/m)?.[0];
   cpSync(defined(libatomic, 'libatomic'), join(scratch, 'usr', 'lib', 'libatomic.so.1'), { dereference: true });

@@ -132,8 +132,8 @@ function hashOfSources(): string {
     ],
     { cwd: ROOT },
   );
-  const hash = createHash('sha256');
-  for (const file of [...files, 'node_modules/node/package.json'].sort()) {
+  const hash = createHash('sha256').update(process.version);
+  for (const file of files.sort()) {
     hash
       .update(`${file}\0`)
       .update(readFileSync(join(ROOT, file)))

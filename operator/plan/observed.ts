@@ -244,8 +244,8 @@ export interface ConfiguredMember {
 /** Why a member must not serve its data. */
 export interface Quarantine {
   /**
-   * `set-back`, `diverged-log`, `diverged-state`, `damaged`, `unreadable`, or a kind that only later
-   * servers know.
+   * `set-back`, `diverged-log`, `diverged-state`, `damaged`, `unreadable`, or a kind that only
+   * later servers know.
    */
   readonly kind: string;
   /** The kind and what was found, for messages only. */

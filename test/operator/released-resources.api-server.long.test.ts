@@ -103,7 +103,7 @@ it.each(RELEASES)('the custom resources of %s are taken over whole', { timeout: 
   await allWork();
   for (const one of stored.slice(1)) expect((await read(one)).spec).toMatchObject(one.spec);
 
-  // The API server spares the unchanged fields of a stored object, so new copies are the harder case.
+  // The API server spares the unchanged fields of a stored object, so copies are the harder case.
   await api.create('/api/v1/namespaces', { metadata: { name: 'copies' } });
   for (const one of stored) {
     const { apiVersion, kind, metadata, spec, status: written } = one;

@@ -1,5 +1,5 @@
-// The schemas of the custom resources allow whatever the schemas of each release allowed, so the API
-// server prunes and refuses no stored field. test/operator tries real objects against the rules.
+// The schemas of the custom resources allow whatever the schemas of each release allowed, so the
+// API server prunes and refuses no stored field. test/operator tries real objects on the rules.
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';

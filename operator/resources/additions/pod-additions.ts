@@ -91,7 +91,7 @@ function withConfig(cluster: GraveyarCluster, container: Container): Container {
   return { ...container, args: [...kept, ...flags], ports: [...ports, ...extra] };
 }
 
-/** Spells the value of an enum setting in one way, because another spelling restarts the members. */
+/** Normalizes the value of an enum setting, because another spelling would restart the members. */
 function normalizedValue(key: string, text: string): string {
   const [setting] = SETTING_KEYS.filter((known) => known === key).map(settingOf);
   const word = setting?.placeholder === '<word>' ? setting.schema.safeParse(text).data : undefined;

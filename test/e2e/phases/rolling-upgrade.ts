@@ -30,7 +30,7 @@ export async function upgrade(scene: Scene): Promise<void> {
   await appendsGoOn(scene);
 }
 
-/** Checks that `work` replaces each pod of the history once, and one at a time. Stops the history. */
+/** Checks that `work` replaces each pod once, and one at a time. Stops the history. */
 export async function replacedOneAtATime(
   { cluster, note }: Scene,
   history: PodHistory,

@@ -26,6 +26,7 @@ import {
  */
 const REMOVED = {
   commands: ['graveyar cluster found'],
+  settings: ['graveyar.dev/allow-full-stop'],
   sdk: [
     'ClusterClient.found',
     'GraveyarClient.cluster.found',
@@ -123,7 +124,7 @@ async function servedNames(root: string): Promise<string[]> {
 
 it.each<[string, (root: string) => string[] | Promise<string[]>, string, string[]]>([
   ['commands and flags', commandNames, 'graveyar cluster status --json', REMOVED.commands],
-  ['settings, variables and labels', settingNames, 'OPERATOR_LEASE_NAME', []],
+  ['settings, variables and labels', settingNames, 'OPERATOR_LEASE_NAME', REMOVED.settings],
   ['exports of the SDK and their members', sdkNames, 'GraveyarClient.cluster.status', REMOVED.sdk],
   ['RPCs, messages and enums', protoNames, 'MemberRole.MEMBER_ROLE_LEADER = 1', REMOVED.proto],
   ['chart values and fields of the custom resource', kubernetesNames, 'v1alpha1.status.members.role = leader', []],

@@ -1,5 +1,5 @@
-// On a real database, servers of the last release are replaced one by one, and then come back, while
-// a client appends. Keyspaces of earlier releases open after a full stop.
+// On a real database, servers of the last release are replaced one by one, and then come back,
+// while a client appends. Keyspaces of earlier releases open after a full stop.
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { graveyar, serve, untilLeading } from '../support/cql/keyspace-servers.ts';

@@ -25,7 +25,7 @@ it('shows a delay, and neither adds nor drops one', async () => {
   const source = { streamId: 's' };
   const delay = (delayMillis: number) => ({ settings: { delayMillis } });
   const refusal = (body: object) => api.failure('POST /groups', { name: 'g', ...body });
-  expect(await refusal({ source, ...delay(1) })).toMatch(/^400 .*older servers/);
+  expect(await refusal({ source, ...delay(1) })).toMatch(/^400 .*cannot be set with source/);
   expect(await refusal({ delayedSource: source })).toMatch(/^400 .*must be set with/);
   expect(await refusal({ delayedSource: source, ...delay(DELAY_MILLIS_MAX + 1) })).toMatch(/^400 .*at most/);
   await api.ok('POST /groups', { name: 'g', delayedSource: source, ...delay(DELAY_MILLIS_MAX) });

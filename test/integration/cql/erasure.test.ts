@@ -1,4 +1,4 @@
-// Erasures in a CQL database in memory: rows, the memory of servers, late writes, and old keyspaces.
+// Erasures in a CQL database in memory: rows, servers' memory, late writes, and old keyspaces.
 import { randomUUID } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';

@@ -28,15 +28,13 @@ it('a server does not start beside a running one, and says how to upgrade', asyn
 });
 
 it.each([
-  ['was killed', (tables: ReturnType<typeof memoryTables>) => tables.control.beat(OLD)],
-  ['has stopped', (tables: ReturnType<typeof memoryTables>) => keepAlive(tables, { ...OLD, shown: LEFT })],
-  [
-    'has the lowest level',
-    (tables: ReturnType<typeof memoryTables>) => keepAlive(tables, { ...OLD, level: FEATURE_LEVEL_MIN }),
-  ],
-])('a server starts beside one that %s', async (_, prepare) => {
+  ['was killed', null],
+  ['has stopped', { ...OLD, shown: LEFT }],
+  ['has the lowest level', { ...OLD, level: FEATURE_LEVEL_MIN }],
+])('a server starts beside one that %s', async (_, beating) => {
   const tables = memoryTables();
-  await prepare(tables);
+  if (beating === null) await tables.control.beat(OLD);
+  else keepAlive(tables, beating);
   const node = await RemovingNode.open(tables, 'new', SHORT_LEASE);
   await node.append('s', ['first']);
   expect(await node.texts('s')).toEqual(['first']);

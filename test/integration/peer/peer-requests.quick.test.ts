@@ -57,7 +57,7 @@ describe('requests', () => {
     const a = await startMember({ id: 1 });
     const service = await startService();
     onTestFinished(() => service.stop());
-    const message = expect.stringContaining('or this is its port for clients') as string;
+    const message = expect.stringContaining('this is its port for clients') as string;
     await expect(a.transport.introduce(service.address, null, signal())).rejects.toMatchObject({
       code: 'MEMBERSHIP_REFUSED',
       message,

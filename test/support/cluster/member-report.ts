@@ -2,11 +2,12 @@
  * Reports of members for tests.
  */
 import type { MemberReport } from '../../../src/cluster/membership/member-report.ts';
+import { FEATURE_LEVEL } from '../../../src/domain/feature-level.ts';
 
 /** What a member without any problem reports. */
 export const SOUND_REPORT: MemberReport = {
   quarantine: null,
-  featureLevel: 1,
+  featureLevel: FEATURE_LEVEL,
   erasedThrough: 0,
   erasures: null,
   reclaimRemaining: 0,

@@ -132,3 +132,10 @@ describe('settings of a cluster', () => {
     expect(problemsOf(flags).join()).toContain(problem);
   });
 });
+
+it.each([
+  [{ archiveKeep: '30d' }, '--archive-key-file and --archive-keep: need --archive-to'],
+  [{ archiveTo: 'a', archiveKeep: '9s' }, 'from 10s to'],
+])('the settings of an archive refuse %o', (flags, text) => {
+  expect(problemsOf(flags).join()).toContain(text);
+});

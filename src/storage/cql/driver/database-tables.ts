@@ -36,7 +36,7 @@ export function databaseTables(
 function databaseControl(session: CqlConnection, store: string): ControlTable {
   // The number of events that a node shows is kept in the column `beat` of a second partition,
   // because servers may not add a column. That row is written first and read last, so every listed
-  // node has one, unless its release is too old. Its column `endpoint` has the node's feature level.
+  // node has one, unless its release is too old. Its column `endpoint` has the feature level.
   const shownIn = `${store}/shown`;
   return {
     async read() {

@@ -247,7 +247,7 @@ describe('conflicts', () => {
 
   it('do not hold a waiting command beyond its deadline or its signal, nor other streams', async () => {
     const accounts = handler();
-    const [reached, released] = [Promise.withResolvers<undefined>(), withResolvers<undefined>()];
+    const [reached, released] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
     client.beforeAppend(() => (reached.resolve(undefined), released.promise));
     const slow = accounts.handle('a', [1]);
     await reached.promise;

@@ -34,9 +34,10 @@ const REMOVED = {
     'ProjectionLag',
     'ProjectionOptions',
     'TypedClient.projection',
+    'limits.projections',
   ],
   proto: ['Cluster/Found', 'FoundRequest', 'FoundResponse'],
-  served: ['graveyar_store_log_records_total'],
+  served: ['graveyar_background_failures_total{task="check for older members"}', 'graveyar_store_log_records_total'],
 };
 
 async function operatorMetricNames(root: string): Promise<string[]> {

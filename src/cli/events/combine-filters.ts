@@ -10,7 +10,6 @@ import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { anyPrefixPattern, textFilter } from '../../domain/query/filter.ts';
 import type { Filter, TextFilterKind } from '../../domain/query/filter.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { needsNameList } from '../../domain/query/pattern.ts';
 import { validateFilter } from '../../domain/validate/validate-query.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -34,7 +33,7 @@ export function combineFilters(kind: TextFilterKind, values: readonly string[], 
   const pattern = kind === regex ? texts.map((text) => `(?:${text})`).join('|') : anyPrefixPattern(texts);
   const filter = textFilter(regex, pattern);
   // A quotation that `\Q` leaves open would swallow the next alternative.
-  if (!pattern.includes('\\Q') && isValid(filter) && !needsNameList(pattern)) return { filter };
+  if (!pattern.includes('\\Q') && isValid(filter)) return { filter };
   // The combined pattern is too large, or has a look-ahead, which must stand at the start of a
   // pattern.
   return { filter: textFilter(regex, '^'), matches: (event) => valid.some(({ one }) => matchesFilter(one, event)) };

@@ -27,27 +27,12 @@ export interface Pattern {
  * `limits.nameListBytes`. Without `moreLookAheads`, only that of `^(?!A)B` is valid.
  */
 export function compilePattern(text: string, field: string, moreLookAheads = false): Pattern {
-  return compileWith(splitNames, text, field, moreLookAheads);
-}
-
-/** Returns whether a valid pattern would exceed a limit if RE2 had to run its plain names too. */
-export function needsNameList(text: string): boolean {
-  try {
-    compileWith((rest) => ({ names: [], rest }), text, 'pattern', true);
-    return false;
-  } catch (error) {
-    if (error instanceof StoreError) return true;
-    throw error;
-  }
-}
-
-function compileWith(split: typeof splitNames, text: string, field: string, moreLookAheads: boolean): Pattern {
   checkBytes(text, patternBytesMax(text), field);
   const conditions: Condition[] =
     moreLookAheads || !hasMoreLookAheads(text)
       ? splitLookAheads(text)
       : [{ pattern: text, place: 'anywhere', mustMatch: true }];
-  const parts = conditions.map((condition) => ({ ...condition, ...split(condition.pattern) }));
+  const parts = conditions.map((condition) => ({ ...condition, ...splitNames(condition.pattern) }));
   const hasNames = parts.some(({ names }) => names.length > 0);
   const expressions = hasNames ? parts.map(({ rest }) => rest ?? '').join('') : text;
   if (expressions !== '') checkBytes(expressions, limits.regexBytes, field);

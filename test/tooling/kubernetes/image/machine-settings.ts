@@ -5,7 +5,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
-import { delimiter, join, sep } from 'node:path';
+import { join } from 'node:path';
 
 /** The `--volume` flags of a build. `scratch` is a folder that must exist until the build ends. */
 export function machineVolumes(scratch: string): readonly string[] {
@@ -32,16 +32,8 @@ function npmSetting(name: string): string {
   return askNpm(['config', 'get', name]);
 }
 
-/**
- * npm derives its location from the Node that runs it, or from a parent npm process. Excludes the
- * Node in node_modules from both.
- */
 function askNpm(args: readonly string[]): string {
-  const isInPackages = (path = ''): boolean => path.includes(`${sep}node_modules${sep}`);
-  const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !isInPackages(folder));
-  const kept = Object.entries(process.env).filter(([name, value]) => !(name.startsWith('npm_') && isInPackages(value)));
-  const env = { ...Object.fromEntries(kept), PATH: folders.join(delimiter) };
-  const { stdout, error } = spawnSync('npm', args, { encoding: 'utf8', env });
+  const { stdout, error } = spawnSync('npm', args, { encoding: 'utf8' });
   if (error !== undefined) throw new Error('building the image needs npm', { cause: error });
   return stdout.trim();
 }

@@ -13,8 +13,8 @@ export const FEATURE_LEVEL_MIN = 7;
 /** The level of a member that reports none. */
 export const FIRST_LEVEL = 1;
 
-/** What people call the features of each level. */
-const FEATURES = [[FEATURE_LEVEL_MIN, 'the features of release 0.7.0']] as const;
+/** What a member below each level cannot run, as the end of that sentence. */
+const FEATURES = [[FEATURE_LEVEL_MIN, 'beside members of 0.9.0 or later, which reject it']] as const;
 
 /** The features that a member of this level cannot run. */
 export function featuresAbove(level: number): string[] {
@@ -29,6 +29,6 @@ export function memberOutdated(id: number, name: string): StoreError {
 
 /** The error for a member whose level is below {@link FEATURE_LEVEL_MIN}. */
 export function memberTooOld(id: number, name: string): StoreError {
-  const message = `member ${name} runs a release before 0.7.0, which cannot run beside this release: upgrade all members to 0.8.0 first, or stop all members and start each with this release`;
+  const message = `member ${name} runs a release before 0.7.0, which cannot run beside this release: if it is the only such member, stop it and start it with this release; otherwise upgrade all members to 0.8.0 first, or stop all members and start each with this release`;
   return new StoreError('MEMBER_OUTDATED', message, { memberId: String(id), name });
 }

@@ -7,6 +7,7 @@
 // (src/cluster/checks/message-check.ts). Messages of a later term therefore never continue
 // the log of their receiver, and snapshots never fit its events.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { FEATURE_LEVEL } from '../../src/domain/feature-level.ts';
 import { encodeSnapshotFacts } from '../../src/cluster/membership/configuration.ts';
 import { NO_SECRETS } from '../../src/cluster/membership/cluster-secrets.ts';
 import { isStoreError } from '../../src/domain/errors.ts';
@@ -204,13 +205,18 @@ describe('a member that sends anything', () => {
         historyThere: random.chance(0.5) ? null : history(),
         agreeing: number(3),
         record: null,
+        featureLevel: FEATURE_LEVEL,
         quarantine: pick([null, 'set-back', 'anything']),
       };
       const request = random.chance(0.2) ? bytes(100) : Buffer.from(JSON.stringify(attestation));
       if (random.chance(0.2) && request.length > 0) request[random.below(request.length)] = random.below(256);
       const answer = endpoint(pick(OTHERS)).receivers.attestation.attest(liar, request);
       await answer.catch((error: unknown) => {
-        expect(error).toMatchObject({ code: 'INVALID_ARGUMENT' });
+        // A changed byte can lower the level.
+        const hasLevel = request.includes(`"featureLevel":${FEATURE_LEVEL},`);
+        expect(hasLevel ? ['INVALID_ARGUMENT'] : ['INVALID_ARGUMENT', 'MEMBER_OUTDATED']).toContain(
+          (error as { code: string }).code,
+        );
       });
     }
     await expectUnharmed();

@@ -147,7 +147,7 @@ export class Connector {
 /** A frame error means that something other than a member listens there. */
 function explain(error: unknown): Error {
   if (error instanceof HttpError) {
-    return refused('the process there speaks gRPC: this is its port for clients');
+    return refused('the process there speaks gRPC: this is its port for clients, or it runs the first release');
   }
   if (error instanceof FrameError) return refused('this is not a peer port');
   return error instanceof Error ? error : new Error(String(error));

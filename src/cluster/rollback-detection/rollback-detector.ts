@@ -229,7 +229,7 @@ export class RollbackDetector {
 
   /**
    * Throws if the member's release is too old, so that neither attests the other. That also ends
-   * this member, unless it has begun to take part.
+   * this member, unless it has begun to take part in a cluster.
    */
   #checkLevel(id: number, other: Attestation): void {
     const { driver, records, reports, failure } = this.#parts;
@@ -237,7 +237,7 @@ export class RollbackDetector {
     if (!records.isTooOld(id)) return;
     reports.take(id, other);
     const error = memberTooOld(id, driver.configuration.members.find((member) => member.id === id)?.name ?? String(id));
-    if (!this.#hasTakenPart) failure.raise(error);
+    if (!this.#hasTakenPart || driver.configuration.clusterId === null) failure.raise(error);
     throw error;
   }
 

@@ -13,7 +13,8 @@ let cluster: MemoryCluster;
 afterEach(() => cluster.stop());
 
 const NEXT_LEVEL = FEATURE_LEVEL + 1;
-const ADVICE = 'member c runs a release before 0.7.0, which cannot run beside this release: upgrade all members';
+const ADVICE =
+  'member c runs a release before 0.7.0, which cannot run beside this release: if it is the only such member';
 
 /** Starts three members. Those in `old` have this version's level, and the others the next. */
 async function start(old: readonly string[]): Promise<void> {
@@ -114,6 +115,22 @@ describe('a member whose release is too old', () => {
     await cluster.crash('c');
     await update('b');
     await cluster.append(3);
+  });
+
+  it.each(['invited', 'listed', 'added'])('ends an empty member that is %s, before it gets anything', async (way) => {
+    cluster = new MemoryCluster();
+    cluster.levels.set('c', FEATURE_LEVEL_MIN - 1);
+    if (way === 'listed') await cluster.open('c', cluster.initial(['c', 'd']));
+    else await cluster.open('c', cluster.initial(['c']));
+    const admin = async () => (await cluster.leader()).node.admin;
+    const invitation = way === 'invited' ? { token: (await (await admin()).invite(60_000, SIGNAL)).token } : {};
+    const beginning =
+      way === 'listed' ? cluster.initial(['c', 'd']) : ({ kind: 'join', addresses: ['c'], ...invitation } as const);
+    const failed = cluster.open('d', beginning).then(({ node }) => node.store.failed);
+    const refused = expect(failed).rejects.toThrow('runs a release before 0.7.0');
+    if (way === 'added') await (await admin()).addLearner('d', SIGNAL);
+    await refused;
+    if (way === 'invited') expect((await admin()).status().members).toHaveLength(1);
   });
 
   it('is not added', async () => {

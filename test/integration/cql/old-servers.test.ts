@@ -10,7 +10,8 @@ import { eventually } from '../../support/eventually.ts';
 const OLD = { id: 999_999, name: 'old', endpoint: '', beat: 1, shown: 0, level: FEATURE_LEVEL_MIN - 1 };
 /** A start watches a listed server for one lease. */
 const SHORT_LEASE = { leaseMillis: 2000 };
-const ADVICE = 'member old runs a release before 0.7.0, which cannot run beside this release: upgrade all members';
+const ADVICE =
+  'member old runs a release before 0.7.0, which cannot run beside this release: if it is the only such member';
 
 /** Lets the server's heartbeat change before each listing. */
 function keepAlive({ control }: ReturnType<typeof memoryTables>, node = OLD): void {

@@ -7,6 +7,7 @@
  * same list. A member that lost its disk has a new id, which is in no configuration: it finds a
  * cluster that does not know it, and waits to be added. Must not know Raft.
  */
+import { FEATURE_LEVEL_MIN, memberTooOld } from '../../../domain/feature-level.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
@@ -37,7 +38,7 @@ const MESSAGES_MAX = 1000;
 
 /**
  * Resolves when this process belongs to a cluster, or the signal is aborted. Rejects when the
- * cluster cannot be created.
+ * cluster cannot be created, and if a member that it asks runs too old a release.
  */
 export async function findCluster(parts: FindClusterParts, signal: AbortSignal): Promise<void> {
   const search = new Search(parts, signal);
@@ -89,6 +90,7 @@ class Search {
     }
     for (const address of addresses) {
       if (!this.isOpen) return;
+      if ((await this.#introduction(address)) === null) continue;
       const join = (at: string): Promise<string | null> =>
         withDeadline(clock, JOIN_MILLIS, this.#signal, noAnswer, (either) => transport.join(at, token, either));
       try {
@@ -130,15 +132,16 @@ class Search {
 
   async #introduction(address: string): Promise<Introduction | null> {
     const { transport, clock } = this.#parts;
-    try {
-      const { introduction } = await withDeadline(clock, ANSWER_MILLIS, this.#signal, noAnswer, (either) =>
-        transport.introduce(address, null, either),
-      );
-      return introduction;
-    } catch (error) {
-      this.#logOnce('info', 'one of the first members does not answer yet', { address, reason: errorMessage(error) });
+    const answer = await withDeadline(clock, ANSWER_MILLIS, this.#signal, noAnswer, (either) =>
+      transport.introduce(address, null, either),
+    ).catch((error: unknown) => {
+      this.#logOnce('info', 'a member does not answer yet', { address, reason: errorMessage(error) });
       return null;
-    }
+    });
+    if (answer === null) return null;
+    const { member, featureLevel } = answer.introduction;
+    if (featureLevel < FEATURE_LEVEL_MIN) throw memberTooOld(member.id, member.name);
+    return answer.introduction;
   }
 
   #logOnce(level: 'info' | 'warn', message: string, fields: LogFields): void {

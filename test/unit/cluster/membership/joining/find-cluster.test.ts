@@ -5,6 +5,7 @@ import { findCluster } from '../../../../../src/cluster/membership/joining/find-
 import type { Introduction } from '../../../../../src/cluster/membership/member.ts';
 import type { MemberInfo } from '../../../../../src/ports/cluster-admin.ts';
 import type { Introduced, Transport } from '../../../../../src/cluster/transport.ts';
+import { FEATURE_LEVEL } from '../../../../../src/domain/feature-level.ts';
 import { silentLogger } from '../../../../../src/telemetry/logger.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -26,7 +27,7 @@ function introductionOf(
     clusterId: null,
     initialMembers,
     knownIds: [],
-    featureLevel: 2,
+    featureLevel: FEATURE_LEVEL,
     ...changes,
   };
 }
@@ -45,6 +46,7 @@ function searcher(
     {
       beginning,
       transport: {
+        introduce: (address: string) => Promise.resolve({ introduction: introductionOf(address, []), proven: false }),
         ...transport,
         join: async (...call: Parameters<Transport['join']>) => {
           const leader = (await transport.join?.(...call)) ?? null;
@@ -87,6 +89,7 @@ describe('a process that asks to join', () => {
     };
     const beginning: Beginning = { kind: 'join', addresses: ['silent', 'alive'], token: 't' };
     const { clock, search } = searcher(introductionOf('d', []), beginning, { join });
+    await eventually('the first address to be asked', () => asked.length > 0);
     expect(asked).toEqual(['silent']);
     clock.advance(10_000);
     await eventually('the next address to be asked', () => asked.includes('alive'));

@@ -54,14 +54,16 @@ it('late writes of a deposed leader do not bring erased entries back', async () 
   expect(tables.state.count(INDEX_ROWS).rows).toBe(1);
 });
 
-it('entries are deleted if a server that was frozen has erased without knowing them', async () => {
+it('entries are built anew if a server that was frozen has erased without knowing them', async () => {
   const tables = memoryTables();
   const first = await lead(tables, 1);
   await expect.poll(first.status).toMatchObject({ entries: IDS.length });
   await first.close();
   await writeErased(tables.state, IDS.length);
-  await lead(tables, 2);
-  await expect.poll(() => tables.state.count(INDEX_ROWS).rows).toBe(1);
+  const drops = vi.spyOn(tables.state, 'drop');
+  const { status } = await lead(tables, 2);
+  await expect.poll(status).toMatchObject({ state: 'ready', entries: IDS.length });
+  await expect.poll(() => drops.mock.calls.some(([{ part }]) => part[0] === INDEX_ROWS)).toBe(true);
 });
 
 it('a check of the keyspace finds a missing block', async () => {

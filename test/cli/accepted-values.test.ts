@@ -31,7 +31,9 @@ async function storeWith(...streams: string[]): Promise<{ run: Run; client: Grav
 }
 
 describe('repeated filters', () => {
-  const tooLong = Array.from({ length: 30 }, (_, n) => `--stream-prefix ${n}${'x'.repeat(40)}`).join(' ');
+  const prefixes = (length: number): string =>
+    Array.from({ length }, (_, n) => `--stream-prefix ${n}${'x'.repeat(240)}`).join(' ');
+  const tooLong = prefixes(300);
 
   it.each([
     ['stream prefixes', '--stream-prefix a. --stream-prefix b,'],
@@ -63,6 +65,8 @@ describe('repeated filters', () => {
     const { run, client } = await storeWith('c', 'sa', 'sb');
     await run('groups create both --stream-prefix sa --stream-prefix sb');
     expect(streamsIn(await run('consume both --json --limit 1'))).toEqual(['sa']);
+    await run(`groups create long --stream-prefix sa ${prefixes(30)}`);
+    expect(streamsIn(await run('consume long --json --limit 1'))).toEqual(['sa']);
     expect(await run(`groups create many ${tooLong} --stream-prefix sb`)).toMatchObject(warned('only the last'));
     await client.access.setRole('shop', [{ actions: ['read', 'group-admin'], streams: 's*' }]);
     await client.access.setUser('ann', { roles: ['shop'], password: ADMIN.password });

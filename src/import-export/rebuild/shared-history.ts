@@ -18,6 +18,8 @@ export interface SharedHistory {
 export const NOTICES = {
   filter: { kind: 'query', query: { items: [{ types: [NOTICE_TYPE], tags: [] }] } },
   includeRemovals: true,
+  // Otherwise a read without notices has no message, and so does not name its store.
+  reportPosition: true,
 } as const;
 
 /** Rejects with a StoreChangedError if the store does not descend from that of the extract. */

@@ -70,7 +70,7 @@ it("names neither another tenant's projection nor its reader", async () => {
 it("does not name another tenant's projection that is blocked", async () => {
   const { scene, leader, client } = await tenants();
   await client.serverProjections.stop('p');
-  await add(client, 'south-2', 'Di');
+  await add(client, 'south-2', 'Dinah');
   const full = diskFull({ member: 'm', path: '/data', freeBytes: 0, neededBytes: 1 });
   vi.spyOn(scene.store, 'refuseAppend').mockImplementation((_, kind) => (kind === 'events' ? full : null));
   await client.serverProjections.start('p');
@@ -112,7 +112,7 @@ it('names a projection for events that were deleted after its reset, but not bef
 it('does not name a projection that got to the events only after their erasure', async () => {
   const { scene, leader, client } = await tenants();
   await client.serverProjections.stop('p');
-  await add(client, 'south-1', 'Di', 'Ed');
+  await add(client, 'south-1', 'Dinah', 'Ed');
   const position = await client.eraseEvents('south-1', [2], WHY);
   expect(await named(leader, position)).toEqual([]);
   await client.serverProjections.start('p');
@@ -150,9 +150,9 @@ it.each([
   ['a link', 'fromStream("links")'],
 ])('names a projection that has got the event through %s', async (_, source) => {
   const { leader, client } = await tenants(collecting(source));
-  await client.append('guest', [{ type: 'added', data: { v: 'Di' }, tags: ['vip'] }]);
+  await client.append('guest', [{ type: 'added', data: { v: 'Dinah' }, tags: ['vip'] }]);
   await client.append('links', [{ type: '$>', data: Buffer.from('0@guest') }]);
-  expect(await collected(client, 'p')).toEqual(['Di']);
+  expect(await collected(client, 'p')).toEqual(['Dinah']);
   expect(await named(leader, await client.eraseEvents('guest', [0], WHY))).toEqual(['p']);
 });
 
@@ -192,10 +192,10 @@ it.each([
   const { scene, leader, client } = await tenants(script);
   await add(client, CARD, 'not its own');
   await client.setStreamMetadata(CARD, { maxCount: 1 });
-  await add(client, 'south-1', 'Di', 'Ed');
+  await add(client, 'south-1', 'Dinah', 'Ed');
   await collected(client, 'p');
   expect(await namedStreams(leader, await client.eraseStream('south-1', WHY))).toEqual([]);
-  const kept = await Promise.all(['Ann', 'Di', 'not its own'].map((text) => scene.holds(text)));
+  const kept = await Promise.all(['Ann', 'Dinah', 'not its own'].map((text) => scene.holds(text)));
   expect(kept).toEqual([false, false, true]);
   expect(await namedStreams(leader, await client.eraseEvents('south-1', 'all', WHY))).toEqual([]);
 });
@@ -261,7 +261,7 @@ it.each([
 it('names 100 streams at a time', async () => {
   const { leader, client } = await tenants(CARDS);
   const streams = Array.from({ length: 101 }, (_, i) => `south-${100 + i}`);
-  await Promise.all(streams.map((streamId) => add(client, streamId, 'Di')));
+  await Promise.all(streams.map((streamId) => add(client, streamId, 'Dinah')));
   await collected(client, 'p');
   await Promise.all(streams.map((streamId) => client.deleteStream(`card-${streamId}`)));
   await reset(client);

@@ -213,7 +213,7 @@ describe('a member that sends anything', () => {
       const answer = endpoint(pick(OTHERS)).receivers.attestation.attest(liar, request);
       await answer.catch((error: unknown) => {
         // A changed byte can lower the level.
-        const hasLevel = request.includes(`"featureLevel":${FEATURE_LEVEL},`);
+        const hasLevel = Buffer.from(request).includes(`"featureLevel":${FEATURE_LEVEL},`);
         expect(hasLevel ? ['INVALID_ARGUMENT'] : ['INVALID_ARGUMENT', 'MEMBER_OUTDATED']).toContain(
           (error as { code: string }).code,
         );

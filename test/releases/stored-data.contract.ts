@@ -159,8 +159,9 @@ async function restoresWhole(release: ReleaseName): Promise<void> {
   const server = { dataDirectory: path, flags: ['--archive-to', ...continuous] };
   const before = await whileServing(release, server, async ({ address }) => {
     using client = new GraveyarClient(address);
-    await writeEvents(client);
-    await writeState(client);
+    using old = new (await sdkOf(release)).GraveyarClient(address);
+    await writeEvents(old);
+    await writeState(old);
     await appendAndArchive(client);
     const created = await runGraveyar(
       ['backup', 'create', '--address', address, '--to', ...periodic],

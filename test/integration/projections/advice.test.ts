@@ -32,7 +32,7 @@ async function tenants(script = SOUTH) {
   const { client } = leader;
   await add(client, 'north-1', 'Nia');
   await add(client, 'south-1', 'Ann', 'Ben');
-  await add(client, 'south-2', 'Cy');
+  await add(client, 'south-2', 'Cyrus');
   await client.serverProjections.create('p', script, { emit: true });
   await collected(client, 'p');
   return { scene, leader, client };
@@ -288,5 +288,5 @@ it('erases the results of partitions whose states a restore has erased', async (
   const streams = [{ streamId: LINEAGE_STREAM, events, expectedVersion: ANY }, ...repeated];
   const results = await scene.pipeline.append({ streams, condition: null }, signal);
   expect(await namedStreams(await scene.lead(), defined(results.at(-1), 'a result').lastPosition)).toEqual([]);
-  expect([await scene.holds('Ann'), await scene.holds('Cy')]).toEqual([false, false]);
+  expect([await scene.holds('Ann'), await scene.holds('Cyrus')]).toEqual([false, false]);
 });

@@ -30,7 +30,10 @@ export class MetricsRegistry {
   readonly #sources: { readonly prefix: string; readonly read: GaugeSource }[] = [];
 
   constructor() {
-    collectDefaultMetrics({ register: this.registry });
+    // Prometheus's linter refuses the names of these two, so they are left out, and rarely sampled.
+    collectDefaultMetrics({ register: this.registry, eventLoopUtilizationTimeout: 3_600_000 });
+    for (const type of ['histogram', 'summary'])
+      this.registry.removeSingleMetric(`nodejs_eventloop_utilization_${type}`);
     const failures = new Counter({
       name: `${METRIC_PREFIX}background_failures_total`,
       help: 'Failed attempts of background tasks, by task. The log has the reasons.',

@@ -1,5 +1,5 @@
 /**
- * Holds back a burst of calls on one connection. From Node 24.24 on, HTTP/2 closes a client's
+ * Holds back a burst of calls on one connection. Node's HTTP/2 closes a client's
  * connection on which 5,000 frames wait to be sent, and each new call is such a frame.
  *
  * Invariant: no call is refused. One that waits keeps its deadline, and can be cancelled.

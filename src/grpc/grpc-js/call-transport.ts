@@ -86,7 +86,7 @@ export function openTransport(options: TransportOptions): CallTransport {
       isLive = true;
     },
     shutDown: () => {
-      // The callback is useless: on Node 24 it runs while calls are still live. forceShutdown
+      // The callback is useless: it can run while calls are still live. forceShutdown
       // misses some connections, so the connection gate closes them instead.
       server.tryShutdown(() => undefined);
     },

@@ -321,7 +321,7 @@ export class RpcCaller {
     this.#check.namedLeader = failure instanceof NotLeaderError ? failure.endpoint : null;
     const reason = connectFailure(error);
     if (reason !== null) return this.#endpoints.unreachable(connection, reason, failure);
-    // Only our own deadline can pass without any answer. Every other error came over a connection.
+    // Only the deadline ends a call without any answer. Every other error came from the member.
     if (failure instanceof DeadlineExceededError && deadlinePassed(error)) {
       this.#endpoints.failed(connection, failure);
       return new DeadlineExceededError(`no answer from ${connection.address} within the deadline`, false, {

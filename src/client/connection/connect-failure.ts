@@ -21,8 +21,11 @@ const UNPICKED = 'Waiting for LB pick';
  */
 const CLOSED_TEXT = 'Failed to connect';
 const REFUSED_TLS = 'the server closed the connection: it may require TLS, or refuse the client certificate';
-/** How the text of every deadline error of this side begins. */
-export const DEADLINE_TEXT = 'Deadline exceeded after ';
+/**
+ * How the text begins when a timer of grpc-js ends a call. The client and the server each have one,
+ * and either may fire first. Source: resolving-call.js and server-interceptors.js.
+ */
+export const DEADLINE_TEXT = 'Deadline exceeded';
 
 /**
  * Why there was no connection. Null when the call had one, or when the error did not come from this
@@ -52,7 +55,7 @@ function alertOf(said: string): string | null {
   return alert.includes('certificate required') ? 'the server requires a client certificate' : `TLS: ${alert}`;
 }
 
-/** True when the deadline passed on this side, without an answer. */
+/** True when the call's deadline passed without an answer. */
 export function deadlinePassed(error: unknown): boolean {
   if (!(error instanceof Error) || !('details' in error)) return false;
   return typeof error.details === 'string' && error.details.startsWith(DEADLINE_TEXT);

@@ -262,7 +262,7 @@ export class SharedCall<Result> {
       // A proxy may keep the call open although no member is behind it.
       if (this.#heardAt === null || this.#heardAt < request.startedAt) this.#open = false;
       const seconds = (request.deadline - request.startedAt) / 1000;
-      this.#abandon(request, serviceError(Code.DEADLINE_EXCEEDED, `${DEADLINE_TEXT}${seconds.toFixed(3)}s`));
+      this.#abandon(request, serviceError(Code.DEADLINE_EXCEEDED, `${DEADLINE_TEXT} after ${seconds.toFixed(3)}s`));
     }
     if (this.#awaited > 0) this.#wakeAt(next);
     else if (this.#open && this.#usedAt + IDLE_MILLIS <= now) this.#finish();

@@ -1,5 +1,6 @@
 // Deadlines that pass in real time. No clock of a test can drive them, because gRPC has its own.
 import { connect } from 'node:net';
+import { Metadata } from '@grpc/grpc-js';
 import { describe, expect, it, vi } from 'vitest';
 import { DeadlineExceededError, GraveyarClient, UnavailableError } from '../../../src/client/index.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
@@ -52,6 +53,20 @@ describe('a client', () => {
     await expect(late).rejects.toBeInstanceOf(DeadlineExceededError);
     const session = slow.client({ deadlineMillis: 2_000 }).session();
     await expect(session.append('s', [{ type: 't' }])).rejects.toBeInstanceOf(DeadlineExceededError);
+  });
+
+  it("names the silent member also if the server's timer fires before its own", async () => {
+    // Both sides time the same deadline, so either may end the call. A short header decides it.
+    const set = Reflect.get(Metadata.prototype, 'set');
+    using _ = vi.spyOn(Metadata.prototype, 'set').mockImplementation(function (this: Metadata, key, value) {
+      set.call(this, key, key === 'grpc-timeout' ? '50m' : value);
+    });
+    const never = (): Promise<never> => new Promise(() => undefined);
+    const { client, address } = await member({ append: never, metadata: never });
+    const patient = client({ discover: false, deadlineMillis: 3_600_000 });
+    const late = { code: 'DEADLINE_EXCEEDED', message: `no answer from ${address} within the deadline` };
+    await expect(patient.append('s', [{ type: 't' }])).rejects.toMatchObject(late);
+    await expect(patient.streamMetadata('s')).rejects.toMatchObject(late);
   });
 
   it('reports the last refusal of a server when the deadline passes', async () => {

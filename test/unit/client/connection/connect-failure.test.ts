@@ -17,8 +17,9 @@ describe('a call whose deadline passed', () => {
     expect(connectFailure(failed(status.UNAVAILABLE, 'Waiting for LB pick'))).toBeNull();
   });
 
-  it('is distinguished from a call that the server ended', () => {
+  it('is distinguished from a call that the server answered', () => {
     expect(deadlinePassed(late('remote_addr=10.0.0.1:4000'))).toBe(true);
+    expect(deadlinePassed(failed(status.DEADLINE_EXCEEDED, 'Deadline exceeded'))).toBe(true);
     expect(deadlinePassed(failed(status.DEADLINE_EXCEEDED, 'the append took too long'))).toBe(false);
     expect(deadlinePassed(new Error('Deadline exceeded after 1s'))).toBe(false);
   });

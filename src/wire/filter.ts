@@ -14,8 +14,8 @@ import type {
 } from './gen/graveyar/v1/event_store.ts';
 
 /**
- * Returns the filter, not validated. Returns null for a search, and if no known field is set.
- * Throws like {@link queryOf}.
+ * Returns the filter, not validated. Returns null if no known field is set, and for a search that
+ * is more than a stream prefix with a query. Throws like {@link queryOf}.
  */
 export function filterOf({ kind }: FilterMessage, path = 'filter'): Filter | null {
   switch (kind?.$case) {
@@ -29,9 +29,36 @@ export function filterOf({ kind }: FilterMessage, path = 'filter'): Filter | nul
       return { kind: 'type-regex', pattern: kind.typeRegex };
     case 'query':
       return { kind: 'query', query: queryOf(kind.query, `${path}.query`) };
-    case 'search':
+    case 'search': {
+      const [streams, query, ...others] = kind.search.conditions
+        .map((condition) => condition.kind)
+        .toSorted((a, b) => Number(a?.$case === 'query') - Number(b?.$case === 'query'));
+      if (streams?.$case !== 'streamPrefix' || query?.$case !== 'query' || others.length > 0) return null;
+      return { kind: 'query', query: queryOf(query.query, `${path}.query`), streamPrefix: streams.streamPrefix };
+    }
     case undefined:
       return null;
+  }
+}
+
+/** Returns the message of a filter. A query with a stream prefix travels as a search. */
+export function messageOfFilter(filter: Filter): FilterMessage {
+  switch (filter.kind) {
+    case 'stream-prefix':
+      return { kind: { $case: 'streamPrefix', streamPrefix: filter.prefix } };
+    case 'type-prefix':
+      return { kind: { $case: 'typePrefix', typePrefix: filter.prefix } };
+    case 'stream-regex':
+      return { kind: { $case: 'streamRegex', streamRegex: filter.pattern } };
+    case 'type-regex':
+      return { kind: { $case: 'typeRegex', typeRegex: filter.pattern } };
+    case 'query': {
+      const { streamPrefix } = filter;
+      const kind = { $case: 'query', query: queryMessage(filter.query) } as const;
+      if (streamPrefix === undefined) return { kind };
+      const conditions = [{ kind: { $case: 'streamPrefix', streamPrefix } } as const, { kind }];
+      return { kind: { $case: 'search', search: { conditions } } };
+    }
   }
 }
 
@@ -70,5 +97,6 @@ function itemMessage(item: QueryItem): ItemMessage {
   if (!namesFields(item)) return { ...terms, withFields: undefined };
   const values = (fields: readonly QueryField[] = []): MetadataValue[] =>
     fields.map(({ key, value }) => ({ keys: [...key], value }));
-  return { types: [], tags: [], withFields: { ...terms, data: values(item.data), metadata: values(item.metadata) } };
+  const fields = { data: values(item.data), metadata: values(item.metadata), allowOtherKey: item.allowOtherKey };
+  return { types: [], tags: [], withFields: { ...terms, ...fields } };
 }

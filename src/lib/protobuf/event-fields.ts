@@ -7,7 +7,8 @@
  * content type, stream id, revision, position, created at, source position, data, metadata. The
  * fields that filters use come first, so they are found without touching the payload. Fields with
  * default values are omitted. Protobuf decoders accept fields in any order. An erased event has no
- * tags, content type, data and metadata, and ends with the field `erased`.
+ * tags, content type, data and metadata, and ends with the field `erased`. One that has lost
+ * fields ends with `erased_fields`.
  */
 
 /**
@@ -26,6 +27,10 @@ export const POSITION = 0x48;
 export const CREATED_AT = 0x50;
 export const ERASED = 0x58;
 export const SOURCE_POSITION = 0x62;
+export const ERASED_FIELDS = 0x6a;
+
+/** The tags within the erased fields. */
+export const FIELD_LISTS = { data: 0x0a, metadata: 0x12, tags: 0x1a } as const;
 
 /** The tags within a source position. */
 export const COMMIT = 0x08;

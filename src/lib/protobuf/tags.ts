@@ -13,6 +13,7 @@ export const REQUEST = {
   missedEvents: 0x28,
   store: 0x32,
   erased: 0x38,
+  erasedFields: 0x42,
 } as const;
 export const VERSION = { any: 0x0a, noStream: 0x12, streamExists: 0x1a, revision: 0x20 } as const;
 export const STORE = { clusterId: 0x0a, lineage: 0x12 } as const;

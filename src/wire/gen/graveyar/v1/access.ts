@@ -64,7 +64,7 @@ export interface Grant {
   actions: string[];
   /**
    * The streams that the actions apply to: a stream id, or the beginning of ids followed by "*".
-   * "*" stands for all streams, but never for system streams. Actions on the cluster ignore it.
+   * "*" stands for all streams, but never for system streams. Actions on the cluster need "*".
    */
   streams: string;
 }

@@ -102,7 +102,8 @@ export interface ClusterMember {
     | boolean
     | undefined;
   /**
-   * Why it must not serve: "set-back", "diverged-log", "diverged-state", "damaged" or "unreadable".
+   * Why it must not serve: "set-back", "diverged-log", "diverged-state", "damaged", "unreadable" or
+   * "disk-full".
    * Empty when it may serve, or has not reported it yet.
    */
   quarantine: string;
@@ -123,9 +124,10 @@ export interface ClusterMember {
     | string
     | undefined;
   /**
-   * Why it cannot keep up, and serves only local reads: "log" (it cannot write its log), "state" (it
-   * cannot apply or read events), "leader" (it gets no answer from a leader) or "behind" (events
-   * reach it too slowly). Later versions may add values. Not set unless it has reported one.
+   * Why it cannot keep up, and serves only local reads: "disk" (its disk is full), "log" (it cannot
+   * write its log), "state" (it cannot apply or read events), "leader" (it gets no answer from a
+   * leader) or "behind" (events reach it too slowly). Later versions may add values. Not set unless
+   * it has reported one.
    * A member whose snapshot advances is not stuck.
    */
   stuck?:
@@ -533,7 +535,10 @@ export interface GetErasureRequest {
  * entry "*hidden*" stands for those on which the caller lacks the action "projection-read".
  */
 export interface GetErasureResponse {
-  /** All members are done, and so is the archive. */
+  /**
+   * All members are done, and so is the archive. The store no longer has the data only if there are
+   * also no remainders and no sweeping_projections.
+   */
   done: boolean;
   /** All members of the cluster, sorted by name. */
   members: ErasingMember[];
@@ -565,6 +570,24 @@ export interface GetErasureResponse {
    * Each is named until those events are erased. There are at most 100 at a time.
    */
   removedOutput: RemovedOutput[];
+  /** What the store may still have when the erasure is done, until somebody acts. */
+  remainders: ErasureRemainder[];
+  /**
+   * What no erasure removes, as phrases for people. It is empty only if the leader runs a release
+   * before 0.9.0, which reports no remainders, and whose erasures reach less.
+   */
+  kept: string[];
+}
+
+/** Data that an erasure has left. */
+export interface ErasureRemainder {
+  /**
+   * "projection:NAME", "output:NAME" or "lineage:ID". Empty if the erasure must be repeated, because
+   * a member was too old or the archive was unreadable.
+   */
+  name: string;
+  /** What remains, what removes it, and what that loses. */
+  text: string;
 }
 
 /** Removed events that a server projection may have written, and that backups may still have. */
@@ -3049,6 +3072,8 @@ function createBaseGetErasureResponse(): GetErasureResponse {
     deletedProjections: [],
     sweepingProjections: [],
     removedOutput: [],
+    remainders: [],
+    kept: [],
   };
 }
 
@@ -3080,6 +3105,12 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
     }
     for (const v of message.removedOutput) {
       RemovedOutput.encode(v!, writer.uint32(74).fork()).join();
+    }
+    for (const v of message.remainders) {
+      ErasureRemainder.encode(v!, writer.uint32(82).fork()).join();
+    }
+    for (const v of message.kept) {
+      writer.uint32(90).string(v!);
     }
     return writer;
   },
@@ -3167,6 +3198,79 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
             }
 
             message.removedOutput.push(RemovedOutput.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.remainders.push(ErasureRemainder.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.kept.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseErasureRemainder(): ErasureRemainder {
+  return { name: "", text: "" };
+}
+
+export const ErasureRemainder: MessageFns<ErasureRemainder> = {
+  encode(message: ErasureRemainder, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.text !== "") {
+      writer.uint32(18).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ErasureRemainder {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseErasureRemainder();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.text = reader.string();
             continue;
           }
         }

@@ -62,7 +62,7 @@ export namespace GroupStrategy {
 
 /** What happens to the later events of a stream (or tag) after one of them was parked. */
 export const ParkedPolicy = {
-  /** PARKED_POLICY_UNSPECIFIED - When creating: continue. When changing: as before. */
+  /** PARKED_POLICY_UNSPECIFIED - When creating: hold. When changing: as before. A strategy without order gets continue. */
   PARKED_POLICY_UNSPECIFIED: 0,
   /** PARKED_POLICY_CONTINUE - They are delivered. */
   PARKED_POLICY_CONTINUE: 1,
@@ -211,7 +211,7 @@ export interface GroupSettings {
 export interface CreateGroupRequest {
   /** 1 to 256 bytes of UTF-8 without control characters, not ending in "-parked". */
   name: string;
-  /** What it delivers. Cannot be changed later. */
+  /** What it delivers. Later, its filter can only gain types. */
   source:
     | GroupSource
     | undefined;
@@ -295,6 +295,18 @@ export interface UpdateGroupRequest {
 
 /** The new settings are durable and in effect. */
 export interface UpdateGroupResponse {
+}
+
+/** Adds types to the filter of a consumer group. */
+export interface AddGroupTypesRequest {
+  /** The consumer group. */
+  name: string;
+  /** A filter that differs from the current one only in its types, and has at least one of those. */
+  filter: Filter | undefined;
+}
+
+/** The filter has the types. */
+export interface AddGroupTypesResponse {
 }
 
 /** Deletes a consumer group. */
@@ -744,12 +756,19 @@ export interface ParkedEvent {
   parkedAt: number;
 }
 
-/** Which parked events to replay or discard. Not set: all. */
+/**
+ * Which parked events to replay or discard. If neither it nor a filter selects, a replay takes all
+ * events, and a discard is refused.
+ */
 export interface ParkedSelection {
   /** These. Empty: any. Ids that are not parked are ignored. */
   ids: number[];
   /** Those that were parked before this time. Not set: at any time. */
-  before: Timestamp | undefined;
+  before:
+    | Timestamp
+    | undefined;
+  /** All parked events. Not possible with ids, before or a filter. */
+  all?: boolean | undefined;
 }
 
 /** Delivers parked events again. */
@@ -770,7 +789,7 @@ export interface ReplayParkedResponse {
 export interface DiscardParkedRequest {
   /** The consumer group. */
   group: string;
-  /** Not set: all. */
+  /** It must have ids, before or all. */
   selection: ParkedSelection | undefined;
 }
 
@@ -837,11 +856,11 @@ export interface SearchParkedResponse_ReasonCount {
 export interface UnparkRequest {
   /** The consumer group. */
   group: string;
-  /** Not set: all. */
+  /** A discard needs a filter, or a selection with ids, before or all. */
   selection:
     | ParkedSelection
     | undefined;
-  /** Not set: all. With a filter, the caller must be allowed to list all parked events. */
+  /** Not set: any event. With a filter, the caller must be allowed to list all parked events. */
   filter:
     | ParkedFilter
     | undefined;
@@ -1736,6 +1755,98 @@ export const UpdateGroupResponse: MessageFns<UpdateGroupResponse> = {
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseUpdateGroupResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAddGroupTypesRequest(): AddGroupTypesRequest {
+  return { name: "", filter: undefined };
+}
+
+export const AddGroupTypesRequest: MessageFns<AddGroupTypesRequest> = {
+  encode(message: AddGroupTypesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.filter !== undefined) {
+      Filter.encode(message.filter, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddGroupTypesRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddGroupTypesRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.filter = Filter.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseAddGroupTypesResponse(): AddGroupTypesResponse {
+  return {};
+}
+
+export const AddGroupTypesResponse: MessageFns<AddGroupTypesResponse> = {
+  encode(_: AddGroupTypesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): AddGroupTypesResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseAddGroupTypesResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -4204,7 +4315,7 @@ export const ParkedEvent: MessageFns<ParkedEvent> = {
 };
 
 function createBaseParkedSelection(): ParkedSelection {
-  return { ids: [], before: undefined };
+  return { ids: [], before: undefined, all: undefined };
 }
 
 export const ParkedSelection: MessageFns<ParkedSelection> = {
@@ -4218,6 +4329,9 @@ export const ParkedSelection: MessageFns<ParkedSelection> = {
     }
     if (message.before !== undefined) {
       Timestamp.encode(message.before, writer.uint32(18).fork()).join();
+    }
+    if (message.all !== undefined) {
+      writer.uint32(24).bool(message.all);
     }
     return writer;
   },
@@ -4259,6 +4373,14 @@ export const ParkedSelection: MessageFns<ParkedSelection> = {
             }
 
             message.before = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.all = reader.bool();
             continue;
           }
         }
@@ -5631,6 +5753,21 @@ export const ConsumerGroupsService = {
     responseSerialize: (value: UpdateGroupResponse): Buffer => Buffer.from(UpdateGroupResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateGroupResponse => UpdateGroupResponse.decode(value),
   },
+  /**
+   * Lets the filter select more types, which are delivered from the current progress on. The
+   * consumers connect again. A filter with only some of the types changes nothing, and any other
+   * fails with GROUP_EXISTS.
+   */
+  addGroupTypes: {
+    path: "/graveyar.v1.ConsumerGroups/AddGroupTypes" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AddGroupTypesRequest): Buffer => Buffer.from(AddGroupTypesRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AddGroupTypesRequest => AddGroupTypesRequest.decode(value),
+    responseSerialize: (value: AddGroupTypesResponse): Buffer =>
+      Buffer.from(AddGroupTypesResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): AddGroupTypesResponse => AddGroupTypesResponse.decode(value),
+  },
   /** Deletes a consumer group, its checkpoint and its parked events. Succeeds if it does not exist. */
   deleteGroup: {
     path: "/graveyar.v1.ConsumerGroups/DeleteGroup" as const,
@@ -5828,6 +5965,12 @@ export interface ConsumerGroupsServer extends UntypedServiceImplementation {
    * connect again.
    */
   updateGroup: handleUnaryCall<UpdateGroupRequest, UpdateGroupResponse>;
+  /**
+   * Lets the filter select more types, which are delivered from the current progress on. The
+   * consumers connect again. A filter with only some of the types changes nothing, and any other
+   * fails with GROUP_EXISTS.
+   */
+  addGroupTypes: handleUnaryCall<AddGroupTypesRequest, AddGroupTypesResponse>;
   /** Deletes a consumer group, its checkpoint and its parked events. Succeeds if it does not exist. */
   deleteGroup: handleUnaryCall<DeleteGroupRequest, DeleteGroupResponse>;
   /**
@@ -5919,6 +6062,26 @@ export interface ConsumerGroupsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateGroupResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Lets the filter select more types, which are delivered from the current progress on. The
+   * consumers connect again. A filter with only some of the types changes nothing, and any other
+   * fails with GROUP_EXISTS.
+   */
+  addGroupTypes(
+    request: AddGroupTypesRequest,
+    callback: (error: ServiceError | null, response: AddGroupTypesResponse) => void,
+  ): ClientUnaryCall;
+  addGroupTypes(
+    request: AddGroupTypesRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: AddGroupTypesResponse) => void,
+  ): ClientUnaryCall;
+  addGroupTypes(
+    request: AddGroupTypesRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: AddGroupTypesResponse) => void,
   ): ClientUnaryCall;
   /** Deletes a consumer group, its checkpoint and its parked events. Succeeds if it does not exist. */
   deleteGroup(

@@ -131,10 +131,7 @@ export interface AppendConditionFailed {
   afterPosition?:
     | number
     | undefined;
-  /**
-   * True if the caller may not read the event. It counts because of the action match-hidden or
-   * match-hidden-fields.
-   */
+  /** True if the caller may not read the event. */
   hidden?: boolean | undefined;
 }
 

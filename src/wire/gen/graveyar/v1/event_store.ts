@@ -103,7 +103,24 @@ export interface RecordedEvent {
   /** Whether the event was erased. Its data, metadata, content type and tags are then empty. */
   erased: boolean;
   /** Set only for an event that was imported with its place in another store. */
-  sourcePosition?: SourcePosition | undefined;
+  sourcePosition?:
+    | SourcePosition
+    | undefined;
+  /** Set only if erasures have taken fields of the event. Each of these values is null. */
+  erasedFields?: ErasedFields | undefined;
+}
+
+/**
+ * Fields of an event. A path has the form that searches use, such as "address.street", and reaches
+ * into arrays. Each path and prefix has 1 to 256 bytes.
+ */
+export interface ErasedFields {
+  /** Paths in the JSON of the data. */
+  data: string[];
+  /** Paths in the JSON of the metadata. */
+  metadata: string[];
+  /** Prefixes of tags, such as "customer:". */
+  tags: string[];
 }
 
 /** The place of an imported event in $all of the store that it came from. */
@@ -179,7 +196,11 @@ export interface AppendEventRequest {
     | StoreIdentity
     | undefined;
   /** For imports, and only in a sequence: stores the events as erased events, without content. */
-  erased?: boolean | undefined;
+  erased?:
+    | boolean
+    | undefined;
+  /** For imports, and only in a sequence: the fields that each of the events has lost. */
+  erasedFields?: ErasedFields | undefined;
 }
 
 /** The place of the appended events. */
@@ -278,7 +299,8 @@ export interface AppendFailure {
 export interface AppendTransactionRequest {
   /**
    * 1 to 100 appends, each to a different stream. Together they must keep to the limits of one
-   * append.
+   * append. Up to 100 further ones without events only check their expected_version, for which a
+   * deleted stream counts as none. They come last, and get no result.
    */
   appends: AppendEventRequest[];
   /** If set, the transaction requires this condition. */
@@ -397,6 +419,11 @@ export interface ItemWithFields {
   data: MetadataValue[];
   /** Values that the event must have in its metadata. */
   metadata: MetadataValue[];
+  /**
+   * A condition is refused if an appended event of the item's type has one of these values, but none
+   * of its keys. Set this if that is no mistake. It does not change what the item matches.
+   */
+  allowOtherKey?: boolean | undefined;
 }
 
 /** Selects events of the whole store. Exactly one kind must be set. */
@@ -426,7 +453,10 @@ export interface Filter {
     /** Events that match this query. */
     { $case: "query"; query: Query }
     | //
-    /** Events that meet several conditions. Only for reads and subscriptions. */
+    /**
+     * Events that meet several conditions. Consumer groups take only one stream_prefix with one
+     * query.
+     */
     { $case: "search"; search: Search }
     | undefined;
 }
@@ -807,10 +837,15 @@ export interface SubscribeRequest {
     { $case: "all"; all: SubscribeRequest_AllTarget }
     | undefined;
   /**
-   * The store that the start position belongs to. Another store answers STORE_CHANGED. Not set:
-   * any. Set it when resuming.
+   * The store that the start position belongs to. Another store answers STORE_CHANGED. Set it
+   * when resuming. Without it, a restored or forked store answers STORE_CHANGED too, unless the start
+   * is older than all its forks.
    */
-  store: StoreIdentity | undefined;
+  store:
+    | StoreIdentity
+    | undefined;
+  /** Instead of `store`: accepts every store, although events may be skipped after a restore. */
+  anyStore?: boolean | undefined;
 }
 
 /** One stream. */
@@ -1157,7 +1192,7 @@ export interface EraseEventsRequest {
   streamId: string;
   /** Up to 1,000 ranges. Every revision must exist. */
   ranges: RevisionRange[];
-  /** Erases all events that the stream has now. */
+  /** Erases all events that the stream has now, and all revisions of its custom metadata. */
   all: boolean;
   /** Why, for the audit: 1 to 1,024 bytes. Kept forever, so it must not contain what is erased. */
   reason: string;
@@ -1174,7 +1209,33 @@ export interface EraseEventsRequest {
    */
   id: string;
   /** See AppendEventRequest. It also covers the ranges. */
-  store?: StoreIdentity | undefined;
+  store?:
+    | StoreIdentity
+    | undefined;
+  /** Erases only these fields, and no custom metadata. The `reason` above must then be empty. */
+  fields?: FieldErasure | undefined;
+}
+
+/**
+ * Narrows an erasure to at most 64 fields, named as in ErasedFields. The call is refused before it
+ * erases if no selected event has a field, or if a named part of a readable event is not JSON.
+ */
+export interface FieldErasure {
+  /** Paths in the JSON of the data. */
+  data: string[];
+  /** Paths in the JSON of the metadata. */
+  metadata: string[];
+  /** Prefixes of tags. */
+  tags: string[];
+  /** Further fields, which no selected event needs to have. */
+  optional?:
+    | ErasedFields
+    | undefined;
+  /**
+   * The reason of the request. It stands here so that a server before 0.9.0, which would erase the
+   * whole events, refuses the request for its lack of a reason.
+   */
+  reason: string;
 }
 
 /** The events are erased for every reader. */
@@ -1186,7 +1247,7 @@ export interface EraseEventsResponse {
   position: number;
 }
 
-/** Names the stream to delete and erase. Its metadata is kept: it must not contain personal data. */
+/** Names the stream to delete and erase, with its custom metadata. Its ACL and retention stay. */
 export interface EraseStreamRequest {
   /** The stream. */
   streamId: string;
@@ -1218,8 +1279,9 @@ export interface EraseStreamResponse {
 /** Asks for one page of an erasure by selection. */
 export interface EraseMatchingRequest {
   /**
-   * What to erase. It must not be empty. A tag or a value also erases the removed events of each
-   * stream that has a match, and is neither stored nor logged.
+   * What to erase. It must not be empty. A tag or a value is neither stored nor logged. It also finds
+   * removed events, on disk and in the continuous archive, and a value also finds custom metadata.
+   * A stream with a readable match loses all its removed events.
    */
   selector:
     | //
@@ -1248,7 +1310,11 @@ export interface EraseMatchingRequest {
   /** The next_page_token of the previous page of the same request. Empty for the first page. */
   pageToken: string;
   /** Searches all events in spite of an index, to count near matches. It erases the same events. */
-  scan?: boolean | undefined;
+  scan?:
+    | boolean
+    | undefined;
+  /** See EraseEventsRequest. The first pages only check the selection, and report no events. */
+  fields?: FieldErasure | undefined;
 }
 
 /** What one page has erased. */
@@ -1301,7 +1367,31 @@ export interface EraseMatchingResponse {
    * How many of the first warnings only put the other fields into words. A caller that adds up
    * pages or attempts skips them, because they may not hold for the sum.
    */
-  summaryWarnings?: number | undefined;
+  summaryWarnings?:
+    | number
+    | undefined;
+  /** See GetErasureResponse. */
+  kept: string[];
+  /** With `fields`: what the readable events of this page had. Add up those of all pages. */
+  types: TypeFields[];
+}
+
+/** The selected events of one type. */
+export interface TypeFields {
+  /** It is "*hidden*" for streams that the caller may not read, and "*other*" beyond 200 types. */
+  type: string;
+  /** The number of these events. */
+  events: number;
+  /** One for each named field. */
+  fields: FieldCount[];
+}
+
+/** How many events have a field that is not erased yet. */
+export interface FieldCount {
+  /** For example "data.name", "metadata.ip" or "tags.customer:". */
+  name: string;
+  /** The number of these events. */
+  events: number;
 }
 
 /** How much of a stream a page selects. */
@@ -1437,6 +1527,7 @@ function createBaseRecordedEvent(): RecordedEvent {
     createdAt: 0,
     erased: false,
     sourcePosition: undefined,
+    erasedFields: undefined,
   };
 }
 
@@ -1477,6 +1568,9 @@ export const RecordedEvent: MessageFns<RecordedEvent> = {
     }
     if (message.sourcePosition !== undefined) {
       SourcePosition.encode(message.sourcePosition, writer.uint32(98).fork()).join();
+    }
+    if (message.erasedFields !== undefined) {
+      ErasedFields.encode(message.erasedFields, writer.uint32(106).fork()).join();
     }
     return writer;
   },
@@ -1588,6 +1682,82 @@ export const RecordedEvent: MessageFns<RecordedEvent> = {
             }
 
             message.sourcePosition = SourcePosition.decode(reader, reader.uint32());
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.erasedFields = ErasedFields.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseErasedFields(): ErasedFields {
+  return { data: [], metadata: [], tags: [] };
+}
+
+export const ErasedFields: MessageFns<ErasedFields> = {
+  encode(message: ErasedFields, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.data) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.metadata) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.tags) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ErasedFields {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseErasedFields();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.data.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.metadata.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.tags.push(reader.string());
             continue;
           }
         }
@@ -1858,6 +2028,7 @@ function createBaseAppendEventRequest(): AppendEventRequest {
     missedEvents: undefined,
     store: undefined,
     erased: undefined,
+    erasedFields: undefined,
   };
 }
 
@@ -1883,6 +2054,9 @@ export const AppendEventRequest: MessageFns<AppendEventRequest> = {
     }
     if (message.erased !== undefined) {
       writer.uint32(56).bool(message.erased);
+    }
+    if (message.erasedFields !== undefined) {
+      ErasedFields.encode(message.erasedFields, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -1954,6 +2128,14 @@ export const AppendEventRequest: MessageFns<AppendEventRequest> = {
             }
 
             message.erased = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.erasedFields = ErasedFields.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -2848,7 +3030,7 @@ export const QueryItem: MessageFns<QueryItem> = {
 };
 
 function createBaseItemWithFields(): ItemWithFields {
-  return { types: [], tags: [], data: [], metadata: [] };
+  return { types: [], tags: [], data: [], metadata: [], allowOtherKey: undefined };
 }
 
 export const ItemWithFields: MessageFns<ItemWithFields> = {
@@ -2864,6 +3046,9 @@ export const ItemWithFields: MessageFns<ItemWithFields> = {
     }
     for (const v of message.metadata) {
       MetadataValue.encode(v!, writer.uint32(34).fork()).join();
+    }
+    if (message.allowOtherKey !== undefined) {
+      writer.uint32(40).bool(message.allowOtherKey);
     }
     return writer;
   },
@@ -2911,6 +3096,14 @@ export const ItemWithFields: MessageFns<ItemWithFields> = {
             }
 
             message.metadata.push(MetadataValue.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.allowOtherKey = reader.bool();
             continue;
           }
         }
@@ -4618,7 +4811,7 @@ export const LoadAnswer_TooLong: MessageFns<LoadAnswer_TooLong> = {
 };
 
 function createBaseSubscribeRequest(): SubscribeRequest {
-  return { target: undefined, store: undefined };
+  return { target: undefined, store: undefined, anyStore: undefined };
 }
 
 export const SubscribeRequest: MessageFns<SubscribeRequest> = {
@@ -4633,6 +4826,9 @@ export const SubscribeRequest: MessageFns<SubscribeRequest> = {
     }
     if (message.store !== undefined) {
       StoreIdentity.encode(message.store, writer.uint32(26).fork()).join();
+    }
+    if (message.anyStore !== undefined) {
+      writer.uint32(32).bool(message.anyStore);
     }
     return writer;
   },
@@ -4672,6 +4868,14 @@ export const SubscribeRequest: MessageFns<SubscribeRequest> = {
             }
 
             message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.anyStore = reader.bool();
             continue;
           }
         }
@@ -6301,6 +6505,7 @@ function createBaseEraseEventsRequest(): EraseEventsRequest {
     expectedVersion: undefined,
     id: "",
     store: undefined,
+    fields: undefined,
   };
 }
 
@@ -6329,6 +6534,9 @@ export const EraseEventsRequest: MessageFns<EraseEventsRequest> = {
     }
     if (message.store !== undefined) {
       StoreIdentity.encode(message.store, writer.uint32(66).fork()).join();
+    }
+    if (message.fields !== undefined) {
+      FieldErasure.encode(message.fields, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -6408,6 +6616,104 @@ export const EraseEventsRequest: MessageFns<EraseEventsRequest> = {
             }
 
             message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.fields = FieldErasure.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFieldErasure(): FieldErasure {
+  return { data: [], metadata: [], tags: [], optional: undefined, reason: "" };
+}
+
+export const FieldErasure: MessageFns<FieldErasure> = {
+  encode(message: FieldErasure, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.data) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.metadata) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.tags) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.optional !== undefined) {
+      ErasedFields.encode(message.optional, writer.uint32(34).fork()).join();
+    }
+    if (message.reason !== "") {
+      writer.uint32(42).string(message.reason);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FieldErasure {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFieldErasure();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.data.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.metadata.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.tags.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.optional = ErasedFields.decode(reader, reader.uint32());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.reason = reader.string();
             continue;
           }
         }
@@ -6644,6 +6950,7 @@ function createBaseEraseMatchingRequest(): EraseMatchingRequest {
     dryRun: false,
     pageToken: "",
     scan: undefined,
+    fields: undefined,
   };
 }
 
@@ -6680,6 +6987,9 @@ export const EraseMatchingRequest: MessageFns<EraseMatchingRequest> = {
     }
     if (message.scan !== undefined) {
       writer.uint32(80).bool(message.scan);
+    }
+    if (message.fields !== undefined) {
+      FieldErasure.encode(message.fields, writer.uint32(90).fork()).join();
     }
     return writer;
   },
@@ -6777,6 +7087,14 @@ export const EraseMatchingRequest: MessageFns<EraseMatchingRequest> = {
             message.scan = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.fields = FieldErasure.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6804,6 +7122,8 @@ function createBaseEraseMatchingResponse(): EraseMatchingResponse {
     earlierPosition: undefined,
     hasHiddenStreams: undefined,
     summaryWarnings: undefined,
+    kept: [],
+    types: [],
   };
 }
 
@@ -6844,6 +7164,12 @@ export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
     }
     if (message.summaryWarnings !== undefined) {
       writer.uint32(96).uint32(message.summaryWarnings);
+    }
+    for (const v of message.kept) {
+      writer.uint32(106).string(v!);
+    }
+    for (const v of message.types) {
+      TypeFields.encode(v!, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -6955,6 +7281,147 @@ export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
             }
 
             message.summaryWarnings = reader.uint32();
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.kept.push(reader.string());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.types.push(TypeFields.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTypeFields(): TypeFields {
+  return { type: "", events: 0, fields: [] };
+}
+
+export const TypeFields: MessageFns<TypeFields> = {
+  encode(message: TypeFields, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.type !== "") {
+      writer.uint32(10).string(message.type);
+    }
+    if (message.events !== 0) {
+      writer.uint32(16).uint64(message.events);
+    }
+    for (const v of message.fields) {
+      FieldCount.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TypeFields {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTypeFields();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.events = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.fields.push(FieldCount.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFieldCount(): FieldCount {
+  return { name: "", events: 0 };
+}
+
+export const FieldCount: MessageFns<FieldCount> = {
+  encode(message: FieldCount, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.events !== 0) {
+      writer.uint32(16).uint64(message.events);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FieldCount {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFieldCount();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.events = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -142,9 +142,21 @@ export interface CreateIndexRequest {
     | //
     /** A path in the JSON metadata. */
     { $case: "metadata"; metadata: string }
+    | //
+    /** Several paths in the JSON data, such as the old and the new name of a field. */
+    { $case: "dataPaths"; dataPaths: IndexPaths }
+    | //
+    /** Several paths in the JSON metadata. */
+    { $case: "metadataPaths"; metadataPaths: IndexPaths }
     | undefined;
   /** Limits the index to searches that name only these types. Not set: all types. */
   types: IndexTypes | undefined;
+}
+
+/** The paths of one index. */
+export interface IndexPaths {
+  /** 1 to 16 paths. The index helps a search whose keys are all among them. */
+  paths: string[];
 }
 
 /** The index exists. */
@@ -507,6 +519,12 @@ export const CreateIndexRequest: MessageFns<CreateIndexRequest> = {
       case "metadata":
         writer.uint32(26).string(message.field.metadata);
         break;
+      case "dataPaths":
+        IndexPaths.encode(message.field.dataPaths, writer.uint32(42).fork()).join();
+        break;
+      case "metadataPaths":
+        IndexPaths.encode(message.field.metadataPaths, writer.uint32(50).fork()).join();
+        break;
     }
     if (message.types !== undefined) {
       IndexTypes.encode(message.types, writer.uint32(34).fork()).join();
@@ -551,12 +569,74 @@ export const CreateIndexRequest: MessageFns<CreateIndexRequest> = {
             message.field = { $case: "metadata", metadata: reader.string() };
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.field = { $case: "dataPaths", dataPaths: IndexPaths.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.field = { $case: "metadataPaths", metadataPaths: IndexPaths.decode(reader, reader.uint32()) };
+            continue;
+          }
           case 4: {
             if (tag !== 34) {
               break;
             }
 
             message.types = IndexTypes.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseIndexPaths(): IndexPaths {
+  return { paths: [] };
+}
+
+export const IndexPaths: MessageFns<IndexPaths> = {
+  encode(message: IndexPaths, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.paths) {
+      writer.uint32(10).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): IndexPaths {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseIndexPaths();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.paths.push(reader.string());
             continue;
           }
         }

@@ -222,6 +222,30 @@ export interface ReplaceProjectionResponse {
   etag: string;
 }
 
+/** A version of a projection. */
+export interface EnsureProjectionRequest {
+  /** See CreateProjectionRequest. */
+  name: string;
+  /** JavaScript or TypeScript. */
+  script: string;
+  /** The application's own number for this script, from 1. */
+  version: number;
+  /** Whether the script may call emit and linkTo. */
+  emit: boolean;
+  /** Runs the script under KurrentDB's rules. */
+  kurrentRules: boolean;
+  /** Resets an existing projection when it gets this version. Otherwise it keeps its states. */
+  reset: boolean;
+  /** Whether a new projection waits for StartProjection. */
+  stopped: boolean;
+}
+
+/** The projection has this version or a higher one. */
+export interface EnsureProjectionResponse {
+  /** The version that it has now. */
+  deployedVersion: number;
+}
+
 /** A script to try. */
 export interface TryProjectionRequest {
   /** The name that the projection has, or would have. */
@@ -478,6 +502,8 @@ export interface ServerProjection {
   etag: string;
   /** The GraveyarProjection that declares it in Kubernetes, as "namespace/name". Otherwise empty. */
   declaredBy: string;
+  /** The version of the last EnsureProjection that took effect, or 0. */
+  deployedVersion: number;
 }
 
 /** The event that a projection cannot handle. */
@@ -1185,6 +1211,164 @@ export const ReplaceProjectionResponse: MessageFns<ReplaceProjectionResponse> = 
             }
 
             message.etag = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseEnsureProjectionRequest(): EnsureProjectionRequest {
+  return { name: "", script: "", version: 0, emit: false, kurrentRules: false, reset: false, stopped: false };
+}
+
+export const EnsureProjectionRequest: MessageFns<EnsureProjectionRequest> = {
+  encode(message: EnsureProjectionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.script !== "") {
+      writer.uint32(18).string(message.script);
+    }
+    if (message.version !== 0) {
+      writer.uint32(24).uint64(message.version);
+    }
+    if (message.emit !== false) {
+      writer.uint32(32).bool(message.emit);
+    }
+    if (message.kurrentRules !== false) {
+      writer.uint32(40).bool(message.kurrentRules);
+    }
+    if (message.reset !== false) {
+      writer.uint32(48).bool(message.reset);
+    }
+    if (message.stopped !== false) {
+      writer.uint32(56).bool(message.stopped);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EnsureProjectionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEnsureProjectionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.script = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.version = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.emit = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.kurrentRules = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.reset = reader.bool();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.stopped = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseEnsureProjectionResponse(): EnsureProjectionResponse {
+  return { deployedVersion: 0 };
+}
+
+export const EnsureProjectionResponse: MessageFns<EnsureProjectionResponse> = {
+  encode(message: EnsureProjectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.deployedVersion !== 0) {
+      writer.uint32(8).uint64(message.deployedVersion);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EnsureProjectionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEnsureProjectionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.deployedVersion = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -2572,6 +2756,7 @@ function createBaseServerProjection(): ServerProjection {
     imported: false,
     etag: "",
     declaredBy: "",
+    deployedVersion: 0,
   };
 }
 
@@ -2633,6 +2818,9 @@ export const ServerProjection: MessageFns<ServerProjection> = {
     }
     if (message.declaredBy !== "") {
       writer.uint32(154).string(message.declaredBy);
+    }
+    if (message.deployedVersion !== 0) {
+      writer.uint32(160).uint64(message.deployedVersion);
     }
     return writer;
   },
@@ -2802,6 +2990,14 @@ export const ServerProjection: MessageFns<ServerProjection> = {
             message.declaredBy = reader.string();
             continue;
           }
+          case 20: {
+            if (tag !== 160) {
+              break;
+            }
+
+            message.deployedVersion = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2938,6 +3134,22 @@ export const ProjectionsService = {
     responseSerialize: (value: ReplaceProjectionResponse): Buffer =>
       Buffer.from(ReplaceProjectionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ReplaceProjectionResponse => ReplaceProjectionResponse.decode(value),
+  },
+  /**
+   * Creates a projection, or updates it if the version is higher than its own. A lower version
+   * changes nothing. The same version with another script fails with PROJECTION_CHANGED, and so does
+   * an UpdateProjection that changes the script from then on.
+   */
+  ensureProjection: {
+    path: "/graveyar.v1.Projections/EnsureProjection" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: EnsureProjectionRequest): Buffer =>
+      Buffer.from(EnsureProjectionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EnsureProjectionRequest => EnsureProjectionRequest.decode(value),
+    responseSerialize: (value: EnsureProjectionResponse): Buffer =>
+      Buffer.from(EnsureProjectionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): EnsureProjectionResponse => EnsureProjectionResponse.decode(value),
   },
   /**
    * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a
@@ -3080,6 +3292,12 @@ export interface ProjectionsServer extends UntypedServiceImplementation {
    */
   replaceProjection: handleUnaryCall<ReplaceProjectionRequest, ReplaceProjectionResponse>;
   /**
+   * Creates a projection, or updates it if the version is higher than its own. A lower version
+   * changes nothing. The same version with another script fails with PROJECTION_CHANGED, and so does
+   * an UpdateProjection that changes the script from then on.
+   */
+  ensureProjection: handleUnaryCall<EnsureProjectionRequest, EnsureProjectionResponse>;
+  /**
    * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a
    * time; OVERLOADED when three more wait.
    */
@@ -3162,6 +3380,26 @@ export interface ProjectionsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ReplaceProjectionResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Creates a projection, or updates it if the version is higher than its own. A lower version
+   * changes nothing. The same version with another script fails with PROJECTION_CHANGED, and so does
+   * an UpdateProjection that changes the script from then on.
+   */
+  ensureProjection(
+    request: EnsureProjectionRequest,
+    callback: (error: ServiceError | null, response: EnsureProjectionResponse) => void,
+  ): ClientUnaryCall;
+  ensureProjection(
+    request: EnsureProjectionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: EnsureProjectionResponse) => void,
+  ): ClientUnaryCall;
+  ensureProjection(
+    request: EnsureProjectionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: EnsureProjectionResponse) => void,
   ): ClientUnaryCall;
   /**
    * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a

@@ -74,6 +74,8 @@ interface SetFields extends Pick<ImportFields, 'createdAt'> {
    * may carry an outdated deletion.
    */
   readonly mayBeWrittenBack?: boolean;
+  /** Whether the caller has said nothing about the ACL, so that the change must not remove one. */
+  readonly omitsAcl?: boolean;
 }
 
 /** The single event of a metadata stream, which deletes the stream. See {@link MetadataChange}. */
@@ -112,11 +114,11 @@ export interface AppendCondition {
   readonly query: Query;
   readonly afterPosition: number | null;
   /**
-   * Whether a stream is hidden from the caller. The condition ignores the events of such streams.
-   * It is asked for the stream of each match in turn, until one counts. It may reject, which fails
-   * the append. Default: all streams count.
+   * Whether the condition ignores a match in this stream. With `isByField`, only items with fields
+   * match. It is asked for each match in turn, until one counts. It may reject, which fails the
+   * append. Default: all matches count.
    */
-  readonly hides?: (streamId: string) => Promise<boolean>;
+  readonly ignores?: (streamId: string, isByField: boolean) => Promise<boolean>;
 }
 
 /** Fails the append unless a stream is in this state. The append need not write to the stream. */

@@ -202,7 +202,7 @@ export const CREDITS_MAX = 1_000_000;
 /** The names of all numbers. */
 export const GROUP_NUMBERS = Object.keys(GROUP_RANGES) as readonly (keyof GroupNumbers)[];
 
-/** The settings of a consumer group that sets none. */
+/** The settings of a consumer group that sets none. Our own APIs hold: see `parked-policy.ts`. */
 export const DEFAULT_GROUP_SETTINGS: GroupSettings = {
   strategy: 'ordered',
   tagPrefix: '',
@@ -350,6 +350,11 @@ export const CORRELATION_ID = '$correlationId';
 /** Returns whether events are ordered by their {@link CORRELATION_ID}. */
 export function isByCorrelation({ strategy, tagPrefix }: Pick<GroupSettings, 'strategy' | 'tagPrefix'>): boolean {
   return strategy === 'by-tag' && tagPrefix === CORRELATION_ID;
+}
+
+/** Returns whether the stream has the parked events of a consumer group. */
+export function isParkedStream(streamId: string): boolean {
+  return streamId.startsWith(GROUP_STREAMS) && streamId.endsWith(PARKED_SUFFIX);
 }
 
 /** The streams that hold the state of a consumer group. */

@@ -12,7 +12,7 @@ import { beyondEnd } from './beyond-end.ts';
 import { checkErasure, resolveErasure } from './removal/decide-erasure.ts';
 import { checkFirstRevision, decideJump } from './removal/decide-jump.ts';
 import {
-  checkBackdated,
+  checkSetMetadata,
   checkWriteBack,
   isRedundantChange,
   resolveChange,
@@ -97,7 +97,8 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
   const retry = decideRetry(append, streams, view);
   if (retry !== null) return retry;
   for (const [index, part] of append.streams.entries()) {
-    const error = checkPart(part, streams[index], view) ?? checkFirstRevision(part, view) ?? checkBackdated(part, view);
+    const error =
+      checkPart(part, streams[index], view) ?? checkFirstRevision(part, view) ?? checkSetMetadata(part, view);
     if (error !== null) return { kind: 'rejected', error };
   }
   const failed = append.checks === undefined ? null : decideChecks(append.checks, view);

@@ -196,10 +196,12 @@ export function groupChanged(change: string): StoreError<'NOT_SERVING'> {
 }
 
 /** Appends are refused because of this member's disk. */
-export function diskFull(details: ErrorDetails['DISK_FULL']): StoreError<'DISK_FULL'> {
+export function diskFull(details: ErrorDetails['DISK_FULL'], takesDeletions = true): StoreError<'DISK_FULL'> {
   const { member, path, freeBytes, neededBytes } = details;
   const free = `${Math.floor(freeBytes / MiB)} MiB are free at ${path}, but ${Math.ceil(neededBytes / MiB)} MiB are needed`;
-  const advice = 'delete streams, free other space or enlarge the disk, then retry';
+  const advice = takesDeletions
+    ? 'delete streams, free other space or enlarge the disk, then retry'
+    : 'even deletions need more space, so remove other files or enlarge the disk, then retry';
   return new StoreError(
     'DISK_FULL',
     `the disk of member ${member} is full: ${free}; nothing was appended: ${advice}`,

@@ -4,6 +4,7 @@
  * A *position* is an event's place in the whole store, a *revision* its place in its stream. Both
  * start at 0, and are safe integers. They have no gaps, except that an import may skip revisions.
  */
+import type { ErasedFields } from './removal/erased-fields.ts';
 
 /**
  * A UUID in canonical text form: 36 characters, lower case. Unique within a stream; the idempotency
@@ -31,8 +32,12 @@ export interface ProposedEvent {
   readonly sourcePosition?: SourcePosition | undefined;
   /** Only imports set this, for all events of a part. The event has no content, and is erased. */
   readonly arrivesErased?: boolean;
+  /** The fields that erasures have taken. Of the events to append, only imported ones have this. */
+  readonly erasedFields?: ErasedFields | undefined;
   /** The length of all values except the id, if the event knows it without decoding them. */
   readonly valueBytes?: number;
+  /** Likewise, the number of tags. */
+  readonly tagCount?: number;
 }
 
 /** A stored event. */
@@ -56,10 +61,16 @@ export interface EventFacts {
 /** Returns what an erasure leaves of the event. */
 export function withoutContent<T extends ProposedEvent>(event: T): T & { readonly erased: true } {
   const nothing = new Uint8Array(0);
-  return { ...event, data: nothing, metadata: nothing, contentType: '', tags: [], erased: true };
+  const { erasedFields: _, ...rest } = event;
+  return { ...(rest as T), data: nothing, metadata: nothing, contentType: '', tags: [], erased: true };
 }
 
 /** Whether the event has anything that an erasure would remove. */
 export function hasContent({ data, metadata, tags }: ProposedEvent): boolean {
   return data.length + metadata.length + tags.length > 0;
+}
+
+/** Whether an erasure has taken tags of the event, or may have. */
+export function mayHaveLostTags({ erased, erasedFields }: Pick<RecordedEvent, 'erased' | 'erasedFields'>): boolean {
+  return erased === true || (erasedFields?.tags.length ?? 0) > 0;
 }

@@ -5,16 +5,33 @@
 import { StoreError } from './errors.ts';
 
 /** The level of this version. */
-export const FEATURE_LEVEL = 7;
+export const FEATURE_LEVEL = 9;
 
 /** The lowest level beside which this version runs. Nothing up to this level is gated. */
 export const FEATURE_LEVEL_MIN = 7;
+
+/** The level at which erasures reach custom metadata, parked reasons and reclaimed events. */
+export const WIDER_ERASURE_LEVEL = 8;
+
+/** The level at which an erasure can name fields, and an event can have erased fields. */
+export const FIELD_ERASURE_LEVEL = 9;
+
+/**
+ * The level at which a consumer group's filter can gain types or have a stream prefix with a query,
+ * and at which a projection can be deployed with a version.
+ */
+export const SECOND_VERSION_LEVEL = 9;
 
 /** The level of a member that reports none. */
 export const FIRST_LEVEL = 1;
 
 /** What a member below each level cannot run, as the end of that sentence. */
-const FEATURES = [[FEATURE_LEVEL_MIN, 'beside members of 0.9.0 or later, which reject it']] as const;
+const FEATURES = [
+  [FEATURE_LEVEL_MIN, 'beside members of 0.9.0 or later, which reject it'],
+  [WIDER_ERASURE_LEVEL, 'complete erasures'],
+  [FIELD_ERASURE_LEVEL, 'erasures of fields'],
+  [SECOND_VERSION_LEVEL, 'combined or growing filters of consumer groups, and versions of projections'],
+] as const;
 
 /** The features that a member of this level cannot run. */
 export function featuresAbove(level: number): string[] {

@@ -38,6 +38,10 @@ export const limits = {
   aclNameBytes: 256,
   /** Ranges of revisions in one erasure. */
   erasureRanges: 1000,
+  /** The paths and prefixes of tags that one erasure names. */
+  erasureFields: 64,
+  /** The erased fields that an imported event may name. */
+  importedErasedFields: 1024,
   /** The length of the reason for an erasure. */
   erasureReasonBytes: 1024,
   /** The length of the name of an erasure's requester. */
@@ -82,7 +86,7 @@ export const limits = {
   searchKeys: 16,
   /** The alternative values in one condition of a search. */
   searchValues: 100,
-  /** The length of a key in a search, or of the path of an index. */
+  /** The length of a key in a search, of the path of an index, or of an erased field. */
   searchKeyBytes: 256,
   /** The reads with a search that one member runs at once, and likewise the subscriptions. */
   searches: 128,

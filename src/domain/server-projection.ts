@@ -43,6 +43,8 @@ export interface ServerProjection {
   readonly owner: string;
   /** The number of updates. */
   readonly version: number;
+  /** The version of the last `ensure` that took effect, or 0. */
+  readonly deployedVersion?: number;
   /** Identifies this definition for `replace`. */
   readonly etag?: string;
   /** The GraveyarProjection that declares it in Kubernetes, as `namespace/name`, or else empty. */

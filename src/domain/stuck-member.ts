@@ -5,6 +5,7 @@ import { counted, describeShare } from '../lib/text/quantities.ts';
 
 /** Why a member can be stuck, each with a text for people that has no secrets. */
 export const STUCK_CAUSES = {
+  disk: 'its disk is full; delete streams or other files, or enlarge the disk',
   log: 'it cannot write its log; check its disk',
   state: 'it cannot apply or read events in time; check its disk and its load',
   leader: 'it gets no answer from a leader; check the network in both directions',

@@ -1,6 +1,8 @@
 /**
  * The clock of a server: the system clock, checked against two other sources. The monotonic clock
  * shows its jumps. If a majority of the voters contradicts it, their nearest time is used instead.
+ * If they disagree and no majority confirms a time, it is in doubt. Whatever cannot be undone must
+ * then use {@link earliestMicros} or {@link latestMicros}, whichever errs on the safe side.
  *
  * The voters' times run on with the monotonic clock. So a jump is caught at its first reading, even
  * if it lets new TLS connections fail. Members must report their system clocks, and never this
@@ -14,8 +16,14 @@ export const AHEAD_MICROS = 60_000_000;
 /** How long a clock must run without a jump before it is believed. */
 export const STEADY_MILLIS = 15 * 60 * 1000;
 
+/** The end of a refusal while the time is in doubt. */
+export const CLOCKS_DISAGREE =
+  'the clocks of the members disagree, and no majority confirms a time; correct the wrong clock, or start the absent members';
+
 /** Any clock, with what a {@link CheckedClock} knows besides. */
-export type ServerClock = Clock & Partial<Pick<CheckedClock, 'aheadMicros' | 'openJump' | 'problem'>>;
+export type ServerClock = Clock & Partial<Pick<CheckedClock, 'aheadMicros' | 'openJump' | 'problem' | 'doubt'>>;
+/** The earliest and the latest time that a voter's clock shows now, in microseconds. */
+type Doubt = { readonly earliest: number; readonly latest: number };
 type ClockLog = { warn(message: string, fields: Record<string, number>): void };
 /** `undone` resolves when the clock returns, with the change of the time that is used. */
 type Jump = { micros: number; at: number; isUndone: boolean; undone: PromiseWithResolvers<number> };
@@ -30,6 +38,8 @@ export class CheckedClock implements Clock {
   readonly #others = new Map<number, { readonly offset: number; readonly isShared: boolean; counts: boolean }>();
   /** A majority has at least the first of these offsets, and a majority at most the second. */
   #bounds = { lowest: -Infinity, highest: Infinity };
+  #voters: readonly number[] = [];
+  #wasInDoubt = false;
   #offset: number;
   #jump: Jump | undefined;
 
@@ -51,6 +61,21 @@ export class CheckedClock implements Clock {
     return now - this.aheadMicros;
   }
 
+  /** Null if a majority confirms the time, or if no voter that was heard disputes it. */
+  get doubt(): Doubt | null {
+    const now = this.nowMicros();
+    const used = this.#offset - this.aheadMicros;
+    let [lowest, highest] = [this.#offset, this.#offset];
+    let confirmations = this.aheadMicros === 0 ? 1 : 0;
+    for (const [id, { offset, counts }] of this.#others) {
+      if (!this.#voters.includes(id)) continue;
+      [lowest, highest] = [Math.min(lowest, offset), Math.max(highest, offset)];
+      if (counts && isNear(offset, used)) confirmations += 1;
+    }
+    if (confirmations > this.#voters.length / 2 || (isNear(lowest, used) && isNear(highest, used))) return null;
+    return { earliest: now + lowest - used, latest: now + highest - used };
+  }
+
   /** A recent jump that this clock has followed, and that may still be undone. */
   get openJump(): Readonly<Jump> | undefined {
     return this.aheadMicros === 0 && this.#recent?.isUndone === false ? this.#recent : undefined;
@@ -58,7 +83,8 @@ export class CheckedClock implements Clock {
 
   /** What is or lately was wrong with the system clock, for people. */
   get problem(): string | undefined {
-    const [ahead, jump] = [this.aheadMicros, this.#recent];
+    const [gap, ahead, jump] = [doubtMicros(this), this.aheadMicros, this.#recent];
+    if (gap > 0) return `and those of other voters differ by ${roughDuration(gap / 1e6)}, and ${NOT_CONFIRMED}`;
     if (ahead !== 0)
       return `is ${roughDuration(ahead / 1e6)} ${ahead > 0 ? 'ahead of' : 'behind'} the majority, whose time is used`;
     const end = jump?.isUndone === true ? ', and has returned' : '';
@@ -91,7 +117,11 @@ export class CheckedClock implements Clock {
     offsets.sort((a, b) => a - b);
     const half = Math.floor(voters.length / 2);
     this.#bounds = { lowest: offsets.at(-1 - half) ?? -Infinity, highest: offsets.at(half) ?? Infinity };
-    this.nowMicros();
+    this.#voters = voters;
+    const gap = doubtMicros(this);
+    if (gap > 0 && !this.#wasInDoubt)
+      this.#log.warn(`the clocks of the voters differ, and ${NOT_CONFIRMED}`, { gapSeconds: Math.round(gap / 1e6) });
+    this.#wasInDoubt = gap > 0;
   }
 
   get #recent(): Jump | undefined {
@@ -109,6 +139,23 @@ export class CheckedClock implements Clock {
 
 const JUMPED = 'the system clock has changed: if it is wrong now, deadlines and expiries may come early or late';
 const CONTRADICTED = 'a majority of the voters contradicts the system clock, so this member uses their time';
+const NOT_CONFIRMED =
+  'no majority confirms a time: until one does, events get the earlier time, and no deadline falls due';
+
+/** Returns a time that has certainly passed, if any voter's clock is right. */
+export function earliestMicros(clock: ServerClock): number {
+  return clock.doubt?.earliest ?? clock.nowMicros();
+}
+
+/** Returns the time against which credentials are checked, so that no expired one is accepted. */
+export function latestMicros(clock: ServerClock): number {
+  return clock.doubt?.latest ?? clock.nowMicros();
+}
+
+/** Returns by how much the clocks of the voters differ while the time is in doubt, or 0. */
+export function doubtMicros({ doubt }: ServerClock): number {
+  return doubt ? doubt.latest - doubt.earliest : 0;
+}
 
 /** Returns how far a wall time is ahead of the monotonic clock. Only a jump changes that. */
 export function offsetOf(micros: number, clock: Clock): number {

@@ -53,7 +53,12 @@ export interface ArchiveErasure {
   readonly done: boolean;
   readonly error: string | null;
   readonly caveat: string | null;
+  /** The other lineages of the target that keep erased content, until they are retired. */
+  readonly unretired?: readonly string[];
 }
+
+/** The items of one file of the archive. Null means that it has not reached them yet. */
+export type ArchivedRecords = readonly PageItem[] | 'unreadable' | null;
 
 export interface Backups {
   /**
@@ -64,7 +69,12 @@ export interface Backups {
   /** Returns null if the store is not archived, and this member has no target. Contacts nobody. */
   archive(): ArchiveStatus | null;
   /** Reports on all erasures up to this position. Returns null if the store has no archive. */
-  erasure(position: number): Promise<ArchiveErasure | null>;
+  erasure(position: number, signal: AbortSignal): Promise<ArchiveErasure | null>;
+  /**
+   * Returns the file of the continuous archive that has this position, with removed events and with
+   * content that waits for its erasure. Only the leader can. It is absent without a target.
+   */
+  readonly archived?: ((position: number, signal: AbortSignal) => Promise<ArchivedRecords>) | undefined;
 }
 
 /** The moments that cannot be archived from this member, because its disk was full. */

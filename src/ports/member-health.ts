@@ -31,8 +31,16 @@ export interface DiskReport {
  * `diverged-state`: the log matches the cluster's, but the state applied from it does not.
  * `damaged`: bytes on disk differ from what was written, or are missing.
  * `unreadable`: the damage keeps the state or the log from being opened.
+ * `disk-full`: the disk has no space to open them. This kind alone ends by itself, with a restart.
  */
-export const QUARANTINE_KINDS = ['set-back', 'diverged-log', 'diverged-state', 'damaged', 'unreadable'] as const;
+export const QUARANTINE_KINDS = [
+  'set-back',
+  'diverged-log',
+  'diverged-state',
+  'damaged',
+  'unreadable',
+  'disk-full',
+] as const;
 export type QuarantineKind = (typeof QUARANTINE_KINDS)[number];
 
 export interface QuarantineReason {

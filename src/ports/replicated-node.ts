@@ -45,10 +45,10 @@ export interface ReplicatedNode {
    */
   readonly discarded: Promise<void>;
   /**
-   * Set if this member is read-only because its disk had no space for a start. Resolves when there
-   * is space, or the member was closed. The process should then close it and open it again.
+   * Set if this member writes nothing because its disk had no space for a start. Resolves when
+   * there is space, or the member was closed. The process should then close it and open it again.
    */
-  readonly writable?: Promise<void>;
+  readonly writable?: Promise<void> | undefined;
   /**
    * What the member has reclaimed before it was archived. The field is absent if the member never
    * reclaims.

@@ -67,7 +67,7 @@ export interface Store extends StoreReads {
    * `maintenance` means deletions, metadata and other system events, which may use space that is
    * reserved for them.
    */
-  refuseAppend(bytes: number, kind: 'events' | 'maintenance'): StoreError<'DISK_FULL'> | null;
+  refuseAppend(bytes: number, kind: 'events' | 'maintenance'): StoreError | null;
 
   /**
    * Returns why another erasure must not be committed now: too many are not carried out yet.

@@ -65,6 +65,12 @@ export class CanonicalEvent implements ProposedEvent, Readonly<FieldOffsets> {
     return bytes;
   }
 
+  get tagCount(): number {
+    let count = 0;
+    for (let at = this.tagsAt; at < this.end; at = fieldEnd(this.source, at)) count += 1;
+    return count;
+  }
+
   get type(): string {
     return this.#text(this.idAt + UUID_LENGTH, this.dataAt);
   }

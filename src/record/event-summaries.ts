@@ -3,9 +3,11 @@
  * events with the same stream or type share one string, which is then also hashed only once.
  */
 import type { EventFacts } from '../domain/event.ts';
+import type { ErasedFields } from '../domain/removal/erased-fields.ts';
 import {
   CREATED_AT,
   ERASED,
+  ERASED_FIELDS,
   EVENT_TAG,
   POSITION,
   REVISION,
@@ -14,6 +16,7 @@ import {
   TYPE,
 } from '../lib/protobuf/event-fields.ts';
 import { FieldCursor } from '../lib/field-cursor.ts';
+import { readErasedFields } from './read-event.ts';
 import { asBuffer } from './utf8.ts';
 
 /** An event without its id and content. */
@@ -25,6 +28,7 @@ export class EventSummary implements EventFacts {
   position = 0;
   createdAt = 0;
   erased = false;
+  erasedFields: ErasedFields | undefined = undefined;
   /** The offsets of its RecordedEvent message in the response. */
   start = 0;
   end = 0;
@@ -69,6 +73,7 @@ export function readSummaries(response: Uint8Array): EventSummary[] {
       else if (field.tag === POSITION) event.position = field.number;
       else if (field.tag === CREATED_AT) event.createdAt = field.number;
       else if (field.tag === ERASED) event.erased = field.number === 1;
+      else if (field.tag === ERASED_FIELDS) event.erasedFields = readErasedFields(bytes, field.start, field.end);
     }
     summaries.push(event);
   }

@@ -2,7 +2,10 @@
  * Decodes one event. Fields that are not asked for are skipped.
  */
 import type { EventFacts, EventId, RecordedEvent, SourcePosition } from '../domain/event.ts';
+import { FIELD_PARTS } from '../domain/removal/erased-fields.ts';
+import type { ErasedFields, FieldPart } from '../domain/removal/erased-fields.ts';
 import { FieldCursor } from '../lib/field-cursor.ts';
+import { fieldLength, writeField } from '../lib/protobuf/write-fields.ts';
 import { readVarint, varintEnd } from '../lib/varint.ts';
 import { asBuffer, readUtf8 } from './utf8.ts';
 import {
@@ -11,8 +14,10 @@ import {
   CREATED_AT,
   DATA,
   ERASED,
+  ERASED_FIELDS,
   EVENT_ID_LENGTH,
   EVENT_TAG,
+  FIELD_LISTS,
   ID,
   METADATA,
   POSITION,
@@ -104,6 +109,7 @@ export function readEvent(bytes: Uint8Array, start: number, end: number): Record
   let createdAt = 0;
   let erased = false;
   let sourcePosition: SourcePosition | undefined;
+  let erasedFields: ErasedFields | undefined;
   const tags: string[] = [];
   while (reader.step()) {
     if (reader.tag === ID) id = text();
@@ -118,11 +124,25 @@ export function readEvent(bytes: Uint8Array, start: number, end: number): Record
     else if (reader.tag === METADATA) metadata = bytes.subarray(reader.start, reader.end);
     else if (reader.tag === ERASED) erased = reader.number === 1;
     else if (reader.tag === SOURCE_POSITION) sourcePosition = readSourcePosition(bytes, reader.start, reader.end);
+    else if (reader.tag === ERASED_FIELDS) erasedFields = readErasedFields(bytes, reader.start, reader.end);
     else throw unknownField(reader.tag);
   }
   const event = { id, type, data, contentType, metadata, tags, streamId, revision, position, createdAt };
   if (sourcePosition !== undefined) Object.assign(event, { sourcePosition });
+  if (erasedFields !== undefined) return { ...event, erasedFields };
   return erased ? { ...event, erased } : event;
+}
+
+/** Decodes the value of the field `erased_fields`. Throws a RangeError if it is damaged. */
+export function readErasedFields(bytes: Uint8Array, start: number, end: number): ErasedFields {
+  const reader = new FieldCursor(bytes, start, end);
+  const fields: Record<FieldPart, string[]> = { data: [], metadata: [], tags: [] };
+  while (reader.step()) {
+    const part = FIELD_PARTS.find((one) => FIELD_LISTS[one] === reader.tag);
+    if (part === undefined) throw unknownField(reader.tag);
+    fields[part].push(readUtf8(bytes, reader.start, reader.end));
+  }
+  return fields;
 }
 
 /** Decodes the value of the field `source_position`. Throws a RangeError if it is damaged. */
@@ -167,6 +187,7 @@ export function isEventOf(
     else if (tag === POSITION) position = reader.number;
     else if (tag === CREATED_AT) createdAt = reader.number;
     else if (tag === SOURCE_POSITION) readSourcePosition(bytes, reader.start, reader.end);
+    else if (tag === ERASED_FIELDS) readErasedFields(bytes, reader.start, reader.end);
     else if (!CONTENT_FIELDS.includes(tag)) throw unknownField(tag);
   }
   const isInPlace = revision === record.firstRevision + ordinal && position === record.firstPosition + ordinal;
@@ -193,6 +214,15 @@ export function erasedMessage(bytes: Uint8Array, start: number, end: number): Ui
     if (KEPT_WHEN_ERASED.has(reader.tag)) kept.push(bytes.subarray(reader.offset, reader.pos));
   }
   return Buffer.concat([...kept, Uint8Array.of(ERASED, 1)]);
+}
+
+/** Returns the message with other data. It must have data. */
+export function withData(bytes: Uint8Array, start: number, end: number, data: Uint8Array): Uint8Array {
+  const reader = new FieldCursor(bytes, start, end);
+  while (reader.step() && reader.tag !== DATA);
+  const field = Buffer.allocUnsafe(fieldLength(data.length));
+  writeField(field, 0, DATA, data);
+  return Buffer.concat([bytes.subarray(start, reader.offset), field, bytes.subarray(reader.pos, end)]);
 }
 
 const KEPT_WHEN_ERASED: ReadonlySet<number> = new Set([

@@ -10,13 +10,14 @@ import { isUtf8 } from 'node:buffer';
 import type { DecidedAppend } from '../domain/append.ts';
 import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
+import { dataAfterErasure, isErasedInPart } from '../domain/removal/erased-part.ts';
 import { isSystemEvent } from '../domain/system-events.ts';
 import { assert } from '../lib/assert.ts';
 import { fieldLength } from '../lib/protobuf/write-fields.ts';
 import { fieldEnd, varintEnd, writeVarint } from '../lib/varint.ts';
 import { readU16, readU32, readU64, writeU16, writeU32, writeU64 } from '../lib/big-endian.ts';
 import { corruption } from './corruption.ts';
-import { EVENT_TAG } from '../lib/protobuf/event-fields.ts';
+import { ERASED_FIELDS, EVENT_TAG } from '../lib/protobuf/event-fields.ts';
 import {
   erasedMessage,
   eventIdStart,
@@ -27,6 +28,7 @@ import {
   readEvent,
   readEventId,
   readFacts,
+  withData,
 } from './read-event.ts';
 import { eventLength, writeEvent } from './write-event.ts';
 import type { StoredAppend } from './stored-append.ts';
@@ -52,6 +54,8 @@ export const RECORD_HEADER_BYTES = STREAM_ID;
 const CONTINUES = 1;
 /** This flag says that the events have source positions. */
 const HAS_SOURCE_POSITIONS = 4;
+/** This flag says that an event has erased fields. */
+const HAS_ERASED_FIELDS = 8;
 
 /** The sizes needed to write a record: of the whole record, and of each event's message. */
 export interface RecordPlan {
@@ -92,7 +96,7 @@ export function writeRecord(target: Buffer, at: number, plan: RecordPlan): void 
   const { append, streamIdLength, messageLengths } = plan;
   target[at] = RECORD_VERSION;
   const sourceFlag = append.events[0]?.sourcePosition === undefined ? 0 : HAS_SOURCE_POSITIONS;
-  target[at + FLAGS] = (append.continues === true ? CONTINUES : 0) | sourceFlag;
+  let flags = (append.continues === true ? CONTINUES : 0) | sourceFlag;
   writeU16(target, at + STREAM_ID_LENGTH, streamIdLength);
   writeU32(target, at + COUNT, append.events.length);
   writeU64(target, at + FIRST_POSITION, append.firstPosition);
@@ -111,8 +115,20 @@ export function writeRecord(target: Buffer, at: number, plan: RecordPlan): void 
     offset = writeEvent(target, offset, event, place);
     writeU32(target, table, offset - start);
     table += OFFSET_SIZE;
+    if (event.erasedFields !== undefined) flags |= HAS_ERASED_FIELDS;
   }
+  target[at + FLAGS] = flags;
   assert(offset === at + plan.length, () => `a record planned with ${plan.length} bytes took ${offset - at}`);
+}
+
+/** Sets the flag for erased fields in a record whose events were just rewritten. */
+export function noteErasedFields(record: StoredRecord): StoredRecord {
+  let flags = (record.bytes[FLAGS] ?? 0) & ~HAS_ERASED_FIELDS;
+  for (let ordinal = 0; ordinal < record.count; ordinal += 1) {
+    if (record.fieldOffset(ordinal, ERASED_FIELDS) !== -1) flags |= HAS_ERASED_FIELDS;
+  }
+  record.bytes[FLAGS] = flags;
+  return record;
 }
 
 /** Returns the offset of the first event of the record that begins at `at`. */
@@ -158,7 +174,7 @@ export class StoredRecord implements StoredAppend {
     this.firstPosition = bytes.length < STREAM_ID ? NaN : readU64(bytes, FIRST_POSITION);
     if (Number.isNaN(this.firstPosition)) throw this.#corrupt('its header is truncated or damaged');
     const flags = bytes[FLAGS] ?? 0;
-    if (bytes[0] !== RECORD_VERSION || (flags & ~(CONTINUES | HAS_SOURCE_POSITIONS)) !== 0) {
+    if (bytes[0] !== RECORD_VERSION || (flags & ~(CONTINUES | HAS_SOURCE_POSITIONS | HAS_ERASED_FIELDS)) !== 0) {
       throw this.#corrupt(`version ${bytes[0] ?? 0} with flags ${flags} is unknown`);
     }
     this.continues = (flags & CONTINUES) !== 0;
@@ -186,6 +202,10 @@ export class StoredRecord implements StoredAppend {
 
   get hasSourcePositions(): boolean {
     return ((this.bytes[FLAGS] ?? 0) & HAS_SOURCE_POSITIONS) !== 0;
+  }
+
+  get hasErasedFields(): boolean {
+    return ((this.bytes[FLAGS] ?? 0) & HAS_ERASED_FIELDS) !== 0;
   }
 
   get isSystem(): boolean {
@@ -261,9 +281,11 @@ export class StoredRecord implements StoredAppend {
     return this.#decode(ordinal, (bytes, start, end) => isEventOf(bytes, start, end, this, STREAM_ID, ordinal));
   }
 
-  /** The event's message after its erasure; null if it is erased already. */
+  /** The event's message after its erasure; null if it has nothing left to erase. */
   erasedMessage(ordinal: number): Uint8Array | null {
-    return this.#decode(ordinal, erasedMessage);
+    if (this.bytes[STREAM_ID] !== DOLLAR || !isErasedInPart(this.streamId)) return this.#decode(ordinal, erasedMessage);
+    const data = this.isSystem ? dataAfterErasure(this.event(ordinal)) : null;
+    return data && this.#decode(ordinal, (bytes, start, end) => withData(bytes, start, end, data));
   }
 
   #decode<T>(

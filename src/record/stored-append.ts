@@ -4,7 +4,7 @@
  * "Append record".
  */
 import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
-import type { CompiledQuery } from '../domain/query/compiled-query.ts';
+import type { QueryFilter } from '../domain/query/compiled-filter.ts';
 import { decodeErasure, ERASURES_STREAM } from '../domain/removal/erasure.ts';
 import { decodeRetention } from '../domain/removal/retention.ts';
 import { subjectOf } from '../domain/removal/stream-metadata.ts';
@@ -61,7 +61,7 @@ export function eventsOf(append: StoredAppend): RecordedEvent[] {
 
 /** Returns whether the event matches. The store's own events have no fields for a query. */
 export function matchesQuery(
-  query: Pick<CompiledQuery, 'hasFields' | 'test'>,
+  query: Pick<QueryFilter, 'hasFields' | 'test'>,
   append: StoredAppend,
   ordinal: number,
 ): boolean {

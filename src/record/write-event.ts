@@ -14,12 +14,16 @@ import {
 } from '../lib/protobuf/write-fields.ts';
 import { CanonicalEvent } from './canonical-event.ts';
 import type { ProposedEvent, RecordedEvent, SourcePosition } from '../domain/event.ts';
+import { FIELD_PARTS } from '../domain/removal/erased-fields.ts';
+import type { ErasedFields } from '../domain/removal/erased-fields.ts';
 import {
   COMMIT,
   CONTENT_TYPE,
   CREATED_AT,
   DATA,
   ERASED,
+  ERASED_FIELDS,
+  FIELD_LISTS,
   ID,
   METADATA,
   POSITION,
@@ -52,6 +56,7 @@ export function eventLength(event: ProposedEvent, place: EventPlace): number {
   for (const tag of event.tags) length += fieldLength(Buffer.byteLength(tag));
   if (event.sourcePosition !== undefined) length += fieldLength(sourceLength(event.sourcePosition));
   if (event.arrivesErased === true) return length + numberLength(1);
+  if (event.erasedFields !== undefined) length += fieldLength(listsLength(event.erasedFields));
   return length + bytesLength(event.data) + bytesLength(event.metadata);
 }
 
@@ -66,7 +71,8 @@ export function writeEvent(target: Buffer, at: number, event: ProposedEvent, pla
   if (event.sourcePosition !== undefined) offset = writeSource(target, offset, event.sourcePosition);
   if (event.arrivesErased === true) return writeNumber(target, offset, ERASED, 1);
   offset = writeBytes(target, offset, DATA, event.data);
-  return writeBytes(target, offset, METADATA, event.metadata);
+  offset = writeBytes(target, offset, METADATA, event.metadata);
+  return event.erasedFields === undefined ? offset : writeLists(target, offset, event.erasedFields);
 }
 
 /** Returns the message in a new buffer. It omits the field `erased`. */
@@ -112,4 +118,16 @@ function sourceLength({ commit, prepare }: SourcePosition): number {
 function writeSource(target: Buffer, at: number, source: SourcePosition): number {
   const offset = writeHead(target, at, SOURCE_POSITION, sourceLength(source));
   return writeNumber(target, writeNumber(target, offset, COMMIT, source.commit), PREPARE, source.prepare);
+}
+
+function listsLength(fields: ErasedFields): number {
+  return FIELD_PARTS.flatMap((part) => fields[part]).reduce((sum, name) => sum + textLength(name), 0);
+}
+
+function writeLists(target: Buffer, at: number, fields: ErasedFields): number {
+  let offset = writeHead(target, at, ERASED_FIELDS, listsLength(fields));
+  for (const part of FIELD_PARTS) {
+    for (const name of fields[part]) offset = writeText(target, offset, FIELD_LISTS[part], name);
+  }
+  return offset;
 }

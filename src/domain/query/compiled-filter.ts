@@ -28,12 +28,12 @@ export interface TextFilter extends CompiledBase {
   test(text: string): boolean;
 }
 
-/** A filter that tests the type and the tags, and perhaps fields. */
+/** A filter that tests the type and the tags, and perhaps fields and the stream id. */
 export interface QueryFilter extends CompiledBase {
   readonly scope: 'query';
   readonly query: Query;
   readonly hasFields: boolean;
-  test(event: TestedEvent): boolean;
+  test(event: TestedEvent & Pick<EventFacts, 'streamId'>): boolean;
 }
 
 export type CompiledFilter = TextFilter | QueryFilter;
@@ -58,12 +58,13 @@ export function compileFilter(filter: Filter, field = 'filter'): CompiledFilter 
     case 'type-regex':
       return patternFilter(filter, 'type', filter.pattern, `${field}.type_regex`);
     case 'query': {
-      const { query } = filter;
-      const key = `query ${canonicalQuery(query)}`;
+      const { query, streamPrefix = '' } = filter;
+      const key = `query ${canonicalQuery(query)}${streamPrefix}`;
       const compiled = new CompiledQuery(query);
       const { hasFields } = compiled;
       const cost = hasFields ? FIELDS_COST : 0;
-      return { filter, key, cost, scope: 'query', query, hasFields, test: (event) => compiled.test(event) };
+      const test: QueryFilter['test'] = (event) => event.streamId.startsWith(streamPrefix) && compiled.test(event);
+      return { filter, key, cost, scope: 'query', query, hasFields, test };
     }
   }
 }

@@ -22,7 +22,12 @@ export type Filter = (
   | { readonly kind: 'type-prefix'; readonly prefix: string }
   | { readonly kind: 'type-regex'; readonly pattern: string }
   | { readonly kind: 'stream-regex'; readonly pattern: string }
-  | { readonly kind: 'query'; readonly query: Query }
+  | {
+      readonly kind: 'query';
+      readonly query: Query;
+      /** Limits the query to the streams whose ids begin with this. */
+      readonly streamPrefix?: string | undefined;
+    }
 ) & {
   /**
    * Tests a tombstone as the event `$streamDeleted` of its stream, and not as it is stored. Ignored
@@ -42,6 +47,12 @@ export type TextFilterKind = Exclude<Filter['kind'], 'query'>;
 /** Returns the filter with this prefix or pattern. */
 export function textFilter(kind: TextFilterKind, text: string): Filter {
   return kind === 'stream-prefix' || kind === 'type-prefix' ? { kind, prefix: text } : { kind, pattern: text };
+}
+
+/** Returns a prefix of all streams that the filter can select. */
+export function streamPrefixOf(filter: Filter | null | undefined): string {
+  if (filter?.kind === 'query') return filter.streamPrefix ?? '';
+  return filter?.kind === 'stream-prefix' ? filter.prefix : '';
 }
 
 /** Returns the most bytes that the pattern may have. Only a list of names may be long. */

@@ -94,6 +94,26 @@ export class JsonPaths {
   }
 }
 
+/** Returns whether a JSON object has this whole value, as UTF-8, at any path. */
+export function hasScalar(bytes: Uint8Array, value: Uint8Array): boolean {
+  const isValue: ScalarVisitor = (text, start, end) =>
+    end - start === value.length && value.every((byte, at) => byte === text[start + at]);
+  if (bytes[skipSpace(bytes, 0, bytes.length)] !== OPEN) return false;
+  for (let at = 0; at < bytes.length;) {
+    const first = at;
+    const byte = bytes[at++] ?? 0;
+    if (byte === QUOTE) {
+      const last = closingQuote(bytes, at, bytes.length);
+      at = skipSpace(bytes, last + 1, bytes.length);
+      if (bytes[at] !== COLON && visitString(bytes, first + 1, last, '', isValue)) return true;
+    } else if (IS_BARE[byte] === 1) {
+      at = skipBare(bytes, at, bytes.length);
+      if (isValue(bytes, first, at, '')) return true;
+    }
+  }
+  return false;
+}
+
 function childOf(node: PathNode | undefined, byte: number): PathNode | undefined {
   let child = node?.child;
   while (child !== undefined && child.byte !== byte) child = child.sibling;

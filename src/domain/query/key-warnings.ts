@@ -86,10 +86,10 @@ export function needsQuotes(path: string): boolean {
 }
 
 /** Returns the command that creates an index of the field, quoted for a shell. */
-export function createIndexCommand(source: string, key: string): string {
-  const path = needsQuotes(key) ? JSON.stringify(key) : key;
-  const word = /^[\w.]+$/u.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
-  return `graveyar indexes create NAME --${source} ${word}`;
+export function createIndexCommand(source: string, keys: readonly string[]): string {
+  const paths = keys.map((key) => (needsQuotes(key) ? JSON.stringify(key) : key));
+  const words = paths.map((path) => (/^[\w.]+$/u.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`));
+  return `graveyar indexes create NAME ${words.map((word) => `--${source} ${word}`).join(' ')}`;
 }
 
 /** Returns the content of a JSON string, or null for any other text. */

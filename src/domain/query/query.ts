@@ -20,6 +20,8 @@ export interface QueryItem {
   readonly data?: readonly QueryField[];
   /** Fields of the JSON metadata. */
   readonly metadata?: readonly QueryField[];
+  /** In a condition: the appended events may have a field's value, and none of its keys. */
+  readonly allowOtherKey?: boolean | undefined;
 }
 
 /** The parts of an event that have fields. */

@@ -11,6 +11,12 @@ import { encodeErasure } from './erasure.ts';
 import { StoreError } from '../errors.ts';
 import type { ProposedEvent } from '../event.ts';
 import { checkVersion } from '../expected-version.ts';
+import { FIELD_ERASURE_LEVEL } from '../feature-level.ts';
+
+/** The feature level that the append of this erasure must name. */
+export function levelOf({ fields }: Pick<ErasureRequest, 'fields'>): number | undefined {
+  return fields && FIELD_ERASURE_LEVEL;
+}
 
 /**
  * Why the events cannot be erased; null when they can. Deleted and tombstoned streams can be erased
@@ -22,9 +28,7 @@ export function checkErasure(
   view: DecisionView,
 ): StoreError | null {
   const lastRevision = lastRevisionOf(streamId, view);
-  if (lastRevision === null) {
-    return new StoreError('STREAM_NOT_FOUND', `stream "${streamId}" has no events to erase`, { streamId });
-  }
+  if (lastRevision === null) return nothingToErase(streamId);
   const highest = ranges?.at(-1)?.[1] ?? 0;
   // Events that do not exist yet would not be erased, and the caller would rely on it.
   if (highest > lastRevision) return beyondEnd(streamId, highest, lastRevision + 1);
@@ -32,14 +36,20 @@ export function checkErasure(
   return retention.state === 'tombstoned' ? null : checkVersion(expectedVersion, streamId, lastRevision, retention);
 }
 
+/** The error for a stream that never had an event. */
+export function nothingToErase(streamId: string): StoreError {
+  return new StoreError('STREAM_NOT_FOUND', `stream "${streamId}" has no events to erase`, { streamId });
+}
+
 /** The event as it is stored. {@link checkErasure} has accepted the request. */
 export function resolveErasure(
   event: ProposedEvent,
-  { streamId, ranges, reason }: ErasureRequest,
+  { streamId, ranges, checkedTo = Infinity, ...rest }: ErasureRequest,
   view: DecisionView,
 ): ProposedEvent {
   const lastRevision = defined(lastRevisionOf(streamId, view), 'the last revision of the stream of an erasure');
-  return { ...event, data: encodeErasure({ streamId, ranges: ranges ?? [[0, lastRevision]], reason }) };
+  const all = [0, Math.min(lastRevision, checkedTo)] as const;
+  return { ...event, data: encodeErasure({ ...rest, streamId, ranges: ranges ?? [all] }) };
 }
 
 /**

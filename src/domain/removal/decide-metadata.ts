@@ -61,8 +61,29 @@ export function checkWriteBack(part: StreamAppend, view: DecisionView): StoreErr
   );
 }
 
+/** Refuses new metadata that would bring back events or open the stream by accident. */
+export function checkSetMetadata(part: StreamAppend, view: DecisionView): StoreError | null {
+  return checkBackdated(part, view) ?? checkOmittedAcl(part, view);
+}
+
+/**
+ * Refuses a change that would remove an ACL by omitting it. Keeping the ACL instead would mislead a
+ * caller that means to remove it.
+ */
+function checkOmittedAcl(part: StreamAppend, view: DecisionView): StoreError | null {
+  if (part.omitsAcl !== true) return null;
+  const subject = subjectOfPart(part);
+  const document = view.document(subject);
+  if (Object.values((document && readDocument(document).acl) ?? {}).every((names) => names === null)) return null;
+  return invalidArgument(
+    'metadata.acl',
+    `is not set, which would remove the ACL of stream "${subject}"`,
+    'the ACL that you have read, or an empty one, {}, to remove it',
+  );
+}
+
 /** Refuses metadata with an old time, which would bring back the events that have expired since. */
-export function checkBackdated(part: StreamAppend, view: DecisionView): StoreError | null {
+function checkBackdated(part: StreamAppend, view: DecisionView): StoreError | null {
   if (part.change === undefined || part.createdAt === undefined) return null;
   if (view.retention(subjectOfPart(part)).maxAge === null) return null;
   return invalidArgument('backdated_metadata', 'is set', 'only for a stream without a maximum age');

@@ -45,11 +45,23 @@ export const APPENDED_MEANWHILE = 'matching events were appended meanwhile: stop
 export const NOT_SCANNED =
   'it was not checked whether other events have the value in another place, case or spelling, because that needs a scan';
 
+export const IN_OTHER_METADATA =
+  'the text that you select by stays in the ACL or the custom metadata of a stream: "graveyar read --all --system --text" finds the current metadata, and erasing the whole stream takes the custom members';
+
+/** The warning of an erasure of fields that leaves the selected value in a part of the events. */
+export function textStaysIn(part: string): string {
+  return `the text that you select by stays in the ${part} of selected events: name that field too, unless it may stay`;
+}
+
+/** Warns of a field that a selected event keeps under a key that only looks like the named one. */
+export function otherSpellingOf(name: string): string {
+  return `a selected event keeps ${name} in another case, or in JSON that is stored as text: name that key too`;
+}
+
 /** These hold for every erasure of their kind, so the page sets them apart from the others. */
 export const GENERAL_LIMITS = {
-  removed:
-    'removed events cannot be searched, so wholly removed streams, and streams whose matches are all removed, may keep content on disks and in backups: erase those by name or by prefix',
   conditions: 'erased events lose their tags and fields, so they no longer count in conditions on those',
+  fields: 'conditions and filters no longer find an event by a field or a tag that it has lost',
   data: notJson('data'),
   metadata: notJson('metadata'),
 };

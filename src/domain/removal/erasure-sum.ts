@@ -9,6 +9,8 @@ import { addFindings, findingWarnings } from '../query/search-findings.ts';
 import type { SearchFindings } from '../query/search-findings.ts';
 import { APPENDED_MEANWHILE, LOST_ANSWER, NO_MATCH, NOT_SCANNED } from './erasure-advice.ts';
 import type { Selected } from './erasure-advice.ts';
+import { addTypeFields } from './type-fields.ts';
+import type { TypeFields } from './type-fields.ts';
 
 /** The events that an erasure leaves although they seem to have its tag or value. */
 export interface NearMatches {
@@ -35,6 +37,7 @@ export interface ErasurePage extends Selected {
   readonly progress?: { readonly findings?: SearchFindings | undefined } | undefined;
   readonly shares?: readonly StreamShare[];
   readonly near?: NearMatches | undefined;
+  readonly types?: readonly TypeFields[] | undefined;
 }
 
 export const NONE_NEAR: NearMatches = { otherSpelling: 0, elsewhere: 0 };
@@ -61,6 +64,7 @@ export class ErasureSum {
   readonly share = { selected: 0, events: 0, isUpperBound: false };
   readonly #streamsMax: number;
   readonly #streamIds = new Set<string>();
+  readonly #types = new Map<string, TypeFields>();
   readonly #warnings = new Set<string>();
   #findings: SearchFindings | undefined;
 
@@ -78,7 +82,12 @@ export class ErasureSum {
     return [...this.#streamIds];
   }
 
+  get types(): TypeFields[] {
+    return [...this.#types.values()];
+  }
+
   add(page: ErasurePage): this {
+    for (const one of page.types ?? []) addTypeFields(this.#types, one);
     this.events += page.events;
     this.hasHiddenStreams ||= page.hasHiddenStreams === true;
     this.near = addNear(this.near, page.near);

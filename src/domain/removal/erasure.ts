@@ -3,14 +3,27 @@
  * `$erasures`, so it is replicated, ordered and audited. This file knows its JSON. Pure.
  *
  * An erased event keeps its id, type, place and time. Its data, metadata, content type and tags are
- * gone.
+ * gone. An erasure that names fields takes only those: see `erase-fields.ts`. The store's own
+ * events lose less too: see `erased-part.ts`.
  */
 import { decodeObject } from '../../lib/text/raw-members.ts';
 import type { ProposedEvent } from '../event.ts';
+import { addLoss, fieldNames, hasField, readFields } from './erased-fields.ts';
+import type { ErasedFields, Loss } from './erased-fields.ts';
+import { isErasedInPart } from './erased-part.ts';
 
 /** The stream of all erasures. Only the calls that erase events append to it. */
 export const ERASURES_STREAM = '$erasures';
 export const ERASURE_EVENT_TYPE = '$erasure';
+
+/**
+ * No stream has this id. An erasure that names it stands for the events that are reclaimed, and so
+ * cannot be searched: each member reclaims what is removed, and clears its files of all of it.
+ */
+export const RECLAIMED_EVENTS = '$graveyar-reclaimed';
+
+/** Why a request has not reached all of its data: an older member, or an unreadable archive. */
+export type Unreached = 'members' | 'archive';
 
 /**
  * In the status of an erasure, this stands for the server projections and the archive that the
@@ -28,6 +41,8 @@ export interface Erasure {
    * Ascending, disjoint and not adjacent; at least one. All revisions existed when it was decided.
    */
   readonly ranges: readonly RevisionRange[];
+  /** Without this, the events lose all their content. */
+  readonly fields?: ErasedFields | undefined;
   /** Why, for the audit. Never contains what was erased. */
   readonly reason: string;
 }
@@ -36,13 +51,23 @@ export interface Erasure {
 export interface ErasureRequest extends Omit<Erasure, 'ranges'> {
   /** Null: all events that the stream has when the erasure is decided. */
   readonly ranges: Erasure['ranges'] | null;
+  /** Without ranges: the last revision to erase, because no later one was checked for fields. */
+  readonly checkedTo?: number | undefined;
 }
 
 /** The metadata of an `$erasure` event. */
-interface ErasureOrigin {
+export interface ErasureOrigin {
   readonly requestedBy: string;
   /** The end of the store when the selection began. It tells two requests apart. */
-  readonly beganAt?: number;
+  readonly beganAt?: number | undefined;
+  /** Only the last erasure of a request has this. */
+  readonly unreached?: Unreached | undefined;
+}
+
+/** Returns the cause that the metadata of an `$erasure` event, or a page token, has. */
+export function unreachedIn(members: Readonly<Record<string, unknown>> | null): Unreached | undefined {
+  const cause = members?.['unreached'];
+  return cause === 'members' || cause === 'archive' ? cause : undefined;
 }
 
 /** Returns an `$erasure` event. The leader adds its data. */
@@ -52,20 +77,38 @@ export function erasureEvent(id: string, origin: ErasureOrigin): ProposedEvent {
 }
 
 /** Encodes the data of an `$erasure` event. */
-export function encodeErasure({ streamId, ranges, reason }: Erasure): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify({ streamId, ranges, reason }));
+export function encodeErasure({ streamId, ranges, fields, reason }: Erasure): Uint8Array {
+  // Older releases carry out `ranges`, also in backups, and would erase the whole event.
+  const key = fields !== undefined || isErasedInPart(streamId) ? 'partsOf' : 'ranges';
+  return new TextEncoder().encode(JSON.stringify({ streamId, [key]: ranges, fields, reason }));
 }
 
 /**
  * Decodes the data of an `$erasure` event. Total: invalid bytes erase nothing, on every replica.
  */
 export function decodeErasure(bytes: Uint8Array): Erasure | null {
-  const { streamId, ranges, reason } = decodeObject(bytes) ?? {};
+  const { streamId, partsOf, ranges = partsOf, fields: named, reason } = decodeObject(bytes) ?? {};
   if (typeof streamId !== 'string' || !Array.isArray(ranges)) return null;
   const read: readonly (RevisionRange | null)[] = ranges.map(readRange);
   const valid = read.filter((range) => range !== null);
-  if (valid.length === 0 || valid.length < read.length) return null;
-  return { streamId, ranges: mergeRanges(valid), reason: typeof reason === 'string' ? reason : '' };
+  const fields = named === undefined ? undefined : readFields(named);
+  if (valid.length === 0 || valid.length < read.length || fields === null) return null;
+  const text = typeof reason === 'string' ? reason : '';
+  return { streamId, ranges: mergeRanges(valid), ...(fields && { fields }), reason: text };
+}
+
+/** Returns the revisions in which an erasure has taken these fields, or else all content. */
+export function rangesWithout(erasure: Erasure | null, fields?: ErasedFields): readonly RevisionRange[] {
+  if (erasure?.fields === undefined) return erasure?.ranges ?? [];
+  const covers = fields !== undefined && fieldNames(fields).every((name) => hasField(erasure.fields, name));
+  return covers ? erasure.ranges : [];
+}
+
+/** Returns what a few erasures of one stream take from a revision. */
+export function lossAt(erasures: readonly Pick<Erasure, 'ranges' | 'fields'>[], revision: number): Loss {
+  return erasures
+    .filter(({ ranges }) => ranges.some(([from, to]) => from <= revision && revision <= to))
+    .reduce<Loss>((sum, { fields }) => addLoss(sum, fields ?? true), false);
 }
 
 /**

@@ -1,11 +1,12 @@
 /**
  * Removal notices tell a reader that events of a stream were deleted or erased. The system events
  * that record this are for administrators, because they have ACLs, reasons and requesters. A notice
- * has only the stream and the revisions, so it is for every reader of the stream. Pure.
+ * has only the stream, revisions and fields, so it is for every reader of the stream. Pure.
  *
  * Invariant: a notice has no id, so no stored event can be taken for one.
  */
 import type { RecordedEvent } from '../event.ts';
+import type { ErasedFields } from './erased-fields.ts';
 import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from './erasure.ts';
 import type { RevisionRange } from './erasure.ts';
 import { decodeRetention } from './retention.ts';
@@ -24,6 +25,8 @@ export interface NoticeData {
   readonly kind: 'erased' | 'deleted' | 'truncated';
   readonly streamId: string;
   readonly ranges: readonly RevisionRange[];
+  /** If this is set, the erased events stay, and have lost only these fields. */
+  readonly fields?: ErasedFields | undefined;
 }
 
 /** Returns whether a read or subscription has returned a notice, and not a stored event. */
@@ -38,7 +41,9 @@ export function isNotice({ id, type }: Pick<RecordedEvent, 'id' | 'type'>): bool
 export function removedBy(event: RecordedEvent): NoticeData | null {
   if (event.streamId === ERASURES_STREAM) {
     const erasure = decodeErasure(event.data);
-    return erasure && { kind: 'erased', streamId: erasure.streamId, ranges: erasure.ranges };
+    if (erasure === null) return null;
+    const { reason: _, ...erased } = erasure;
+    return { kind: 'erased', ...erased };
   }
   const streamId = subjectOf(event.streamId);
   if (streamId === null) return null;

@@ -96,6 +96,16 @@ export function withOnlyAcl(document: Uint8Array | null): Uint8Array {
   return withMember(null, '$acl', membersOf(document).get('$acl') ?? null);
 }
 
+/** The document with only its ACL and its rules. Returns null if it has nothing else. */
+export function withoutCustom(document: Uint8Array): Uint8Array | null {
+  const rules = readMetadataRules(document);
+  const fields = FIELD_NAMES.filter((name) => rules[name] !== null).map((name): string => METADATA_FIELDS[name].member);
+  const members = membersOf(document);
+  const kept = [...members].filter(([name]) => name === '$acl' || fields.includes(name));
+  const isValid = document.length === 0 || parseDocument(document) !== null;
+  return isValid && kept.length === members.size ? null : new TextEncoder().encode(objectText(kept));
+}
+
 /** The JSON text of each member. An invalid document has none. */
 function membersOf(document: Uint8Array | null): Map<string, string> {
   if (document === null || parseDocument(document) === null) return new Map();

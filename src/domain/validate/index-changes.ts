@@ -14,10 +14,14 @@ import { invalidArgument, validateCount, validateText } from './validate-text.ts
 export const INDEX_NAME = /^[a-z0-9_][a-z0-9_-]*$/;
 export const BUILT_IN_NAMES = BUILT_IN_INDEXES.map(({ name }) => name);
 
-/** Adds an index of a field. The order of its types does not matter. */
+/**
+ * Adds an index of a field, or further paths to it. The order of its paths and types does not
+ * matter. Naming only some of its paths changes nothing, because an older program does that.
+ */
 export function withIndex(choices: IndexChoices, { name, source, paths: given, types }: IndexDefinition): IndexChoices {
   validateName(name);
-  const paths = given.map((path) => pathOf(path, source));
+  validateCount(given.length, 1, limits.searchKeys, 'paths', () => source);
+  const paths = [...new Set(given.map((path) => pathOf(path, source)))].sort();
   for (const path of paths) validateText(path, 1, limits.searchKeyBytes, () => source);
   if (types !== null) {
     validateCount(types.length, 1, limits.indexTypes, 'types', () => 'types');
@@ -26,7 +30,10 @@ export function withIndex(choices: IndexChoices, { name, source, paths: given, t
   const index = { name, source, paths, types: types && [...new Set(types)].sort() };
   const existing = choices.fields.find((one) => one.name === name);
   if (existing !== undefined) {
-    if (JSON.stringify(existing) === JSON.stringify(index)) return choices;
+    const isAlike = existing.source === source && JSON.stringify(existing.types) === JSON.stringify(index.types);
+    if (isAlike && paths.every((path) => existing.paths.includes(path))) return choices;
+    if (isAlike && existing.paths.every((path) => paths.includes(path)))
+      return { ...choices, fields: choices.fields.map((one) => (one === existing ? index : one)) };
     throw invalidArgument(
       'name',
       `"${name}" is taken by an index of ${describeIndex(existing)}; drop that index first`,

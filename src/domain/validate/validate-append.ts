@@ -7,8 +7,11 @@ import { subjectOfPart } from '../removal/decide-metadata.ts';
 import { validateMetadataSize } from '../removal/metadata-document.ts';
 import { isMoveStream, METADATA_EVENT_TYPE, subjectOf } from '../removal/stream-metadata.ts';
 import type { ProposedEvent } from '../event.ts';
+import { erasedFieldsBytes } from '../append-size.ts';
+import { FIELD_ERASURE_LEVEL } from '../feature-level.ts';
 import { limits } from '../limits.ts';
-import { EVERY_EVENT } from '../query/query.ts';
+import { EVERY_EVENT, namesFields } from '../query/query.ts';
+import { refuseMistakenKeys } from './validate-keys.ts';
 import { validateQuery } from './validate-query.ts';
 import {
   countText,
@@ -96,8 +99,9 @@ export function validateTransaction(append: Append, checked = NONE_CHECKED): App
     ({ events, bytes } = place);
     return validated;
   });
-  if (append.condition !== null) validateCondition(append.condition);
-  return { ...append, streams };
+  if (append.condition !== null) validateCondition(append.condition, streams);
+  const hasErasedFields = isSequence && streams.some((part) => part.events[0]?.erasedFields !== undefined);
+  return { ...append, streams, ...(hasErasedFields && { level: FIELD_ERASURE_LEVEL }) };
 }
 
 function validateSequence(append: Append): void {
@@ -113,11 +117,12 @@ function appendCount({ streams }: Append): number {
 }
 
 /** Throws INVALID_ARGUMENT with a path such as `condition.query…` or `condition.after_position`. */
-function validateCondition(condition: AppendCondition): void {
+function validateCondition(condition: AppendCondition, parts: readonly StreamAppend[]): void {
   if (condition.query !== EVERY_EVENT) validateQuery(condition.query, 'condition.query');
   if (condition.afterPosition !== null) {
     validateInteger(condition.afterPosition, 0, () => 'condition.after_position');
   }
+  if (condition.query.items.some(namesFields)) refuseMistakenKeys(condition.query, parts);
 }
 
 /** Throws INVALID_ARGUMENT. */
@@ -131,13 +136,15 @@ function validatePart(part: StreamAppend, place: PartContext, checked: CheckedEv
   const validateId = place.isSequence === true && isMoveStream(part.streamId) ? validateStreamId : validateUserStreamId;
   validateId(part.streamId, () => `${prefix}stream_id`);
   validateExpectedVersion(part.expectedVersion, () => `${prefix}expected_version.revision`);
-  if (part.events[0]?.arrivesErased === true && place.isSequence !== true) {
-    throw invalidArgument(`${prefix}erased`, 'is set', 'only in a sequence');
+  const [first] = part.events;
+  if (first !== undefined && (first.arrivesErased ?? first.erasedFields) && place.isSequence !== true) {
+    throw invalidArgument(prefix + (first.erasedFields ? 'erased_fields' : 'erased'), 'is set', 'only in a sequence');
   }
   const count = part.events.length;
   validateCount(count, 1, limits.eventsPerAppend, 'events', () => `${prefix}events`);
   place.events += count;
   validateCount(place.events, 1, limits.eventsPerAppend, 'events in total', () => `${prefix}events`);
+  place.bytes += erasedFieldsBytes(part);
   const canonical: ProposedEvent[] = [];
   let copied = false;
   for (const [index, event] of part.events.entries()) {

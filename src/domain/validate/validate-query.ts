@@ -81,6 +81,7 @@ export function validateFilter(filter: Filter, path: string, takesFields = false
     case 'query':
       if (!takesFields) refuseFields(filter.query, `${path}.query`);
       validateQuery(filter.query, `${path}.query`);
+      validateText(filter.streamPrefix ?? '', 0, limits.streamIdBytes, () => `${path}.stream_prefix`);
       return;
     default:
       unreachable(filter, 'filter kind');

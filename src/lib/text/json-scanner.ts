@@ -114,7 +114,9 @@ function wordEnd(text: string, start: number): number {
   const first = text.charCodeAt(start);
   let at = start;
   while (isDigit(text.charCodeAt(at))) at++;
-  const isWhole = at > start && text.charCodeAt(at) === COMMA && (first !== 0x30 || at === start + 1);
+  const after = text.charCodeAt(at);
+  const isWhole =
+    at > start && (after === COMMA || after === OPEN_OBJECT + TO_CLOSING) && (first !== 0x30 || at === start + 1);
   return isWhole ? at : matchEnd(WORD, text, start);
 }
 

@@ -80,6 +80,25 @@ it.each<readonly [string, number, readonly (number | null)[], number]>([
   expect(shows()).toBe(shown);
 });
 
+it.each<readonly [string, number, readonly (number | null)[], readonly number[] | null]>([
+  ['one of three agrees', 0, [60, null], null],
+  ['one of three is later', 0, [61, null], [0, 61]],
+  ['one of three is earlier', DAY_SECONDS, [0, null], [0, DAY_SECONDS]],
+  ['two of three agree', DAY_SECONDS, [0, 0], null],
+  ['all three differ', 0, [DAY_SECONDS, -DAY_SECONDS], [-DAY_SECONDS, DAY_SECONDS]],
+  ['the other of two differs', 0, [-DAY_SECONDS], [-DAY_SECONDS, 0]],
+  ['two of five agree, and one differs', 0, [0, DAY_SECONDS, null, null], [0, DAY_SECONDS]],
+  ['three of five agree', 0, [0, DAY_SECONDS, 0, null], null],
+  ['nobody was heard', DAY_SECONDS, [null, null], null],
+])('if %s (%d s, the others %j), the time is in doubt between %j', (_, own, others, expected) => {
+  const { clock, set, hear, shows } = member([1, ...others.map((__, i) => i + 2)]);
+  set(own);
+  for (const [i, seconds] of others.entries()) hear(i + 2, seconds);
+  const secondsOf = (micros: number): number => (micros - clock.nowMicros()) / 1e6 + shows();
+  const { doubt } = clock;
+  expect(doubt && [secondsOf(doubt.earliest), secondsOf(doubt.latest)]).toEqual(expected);
+});
+
 it('learners and removed members do not count', () => {
   const { set, hear, shows } = member([1, 2, 3]);
   set(DAY_SECONDS);

@@ -145,7 +145,7 @@ describe('append record', () => {
     const { bytes } = encode(example);
     for (const at of [0, 1]) {
       const newer = new Uint8Array(bytes);
-      newer[at] = 9;
+      newer[at] = 17;
       expect(() => new StoredRecord(newer)).toThrow(/unknown/);
     }
   });

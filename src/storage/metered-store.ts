@@ -59,7 +59,7 @@ export function meterReads(
     readStream: (...read) => metered(store.readStream(...read)),
     readQuery: (...read) => metered(store.readQuery(...read), searches),
     records: (from) => metered(store.records(from)),
-    isShortOfMemory: () => budget.waiting > 0,
+    isShortOfMemory: () => budget.waiting > 0 || store.isShortOfMemory?.() === true,
 
     // The other properties and methods return no chunks, so they are not metered.
     get identity() {

@@ -86,7 +86,7 @@ export class Subscriber {
   async #follow(run: Run, source: () => Source, signal: AbortSignal): Promise<void> {
     const { track } = this;
     while (this.last !== null && !signal.aborted) {
-      const { client, name, store } = source();
+      const { client, name, store = 'any' } = source();
       const target = { stream: run.stream(track), after: this.last.count === 0 ? null : this.last.count - 1 };
       try {
         for await (const event of client.subscribe(target, { store, signal })) {

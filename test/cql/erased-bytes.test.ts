@@ -38,11 +38,15 @@ it(`leaves no erased bytes in the ${SEARCHED} of the database`, { timeout: 4 * L
   const { client } = current;
   const [small, large, metadata, kept] = [marker(), marker(), marker(), marker()];
   const tag = randomBytes(2 * PIECE).toString('hex');
-  const secrets = [small, large, metadata, Buffer.from(tag)];
+  const [custom, cart] = [randomBytes(2 * PIECE).toString('hex'), marker()];
+  const secrets = [small, large, metadata, Buffer.from(tag), Buffer.from(custom), cart];
   const padded = (bytes: Buffer): Buffer => Buffer.concat([bytes, randomBytes(300_000), bytes]);
   const events = [padded(large), padded(kept)].map((data) => ({ type: 'large', data }));
   await client.append('person', events);
   await client.append('person', [{ type: 'small', data: small, metadata, tags: [tag] }]);
+  await client.setStreamMetadata('person', { maxCount: 9, custom: { custom } });
+  await client.append('cart', [{ type: 'small', data: cart, tags: ['of-cart'] }]);
+  await client.deleteStream('cart');
   expect(await tablesWith(session, secrets)).toEqual(['log', 'chunks']);
   if (own !== null) {
     await own.node.nodetool('snapshot', keyspace);
@@ -54,6 +58,10 @@ it(`leaves no erased bytes in the ${SEARCHED} of the database`, { timeout: 4 * L
   }
   await expect.poll(() => filesWith(archive, secrets), { timeout: LONG_MILLIS }).not.toEqual([]);
 
+  for (const selector of [{ tag: 'of-cart' }, { data: { key: 'custom', value: custom } }]) {
+    await client.eraseMatching(selector, { reason: 'request 1' });
+  }
+  expect((await client.streamMetadata('person')).metadata).toEqual({ maxCount: 9 });
   const position = await client.eraseEvents('person', [0, 2], { reason: 'request 1' });
   const sizes = async (reader: GraveyarClient): Promise<number[]> =>
     (await reader.readStream('person').toArray()).map(({ data }) => data.length);

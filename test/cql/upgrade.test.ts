@@ -28,7 +28,9 @@ async function write({ client }: KeyspaceServer, round: number): Promise<void> {
   await client.append(`item-${round}-0`, [{ ...event, data: 'x'.repeat(300_000) }]);
   await client.setStreamMetadata(`item-${round}-1`, { truncateBefore: 1 });
   await client.deleteStream(`item-${round}-2`);
-  await client.untilErased(await client.eraseEvents('item-all-0', [round], { reason: 'a test' }));
+  const position = await client.eraseEvents('item-all-0', [round], { reason: 'a test' });
+  // A wait fails beside an older server.
+  await expect.poll(async () => (await client.cluster.erasure(position)).done, { timeout: 300_000 }).toBe(true);
 }
 
 async function seenBy({ client }: KeyspaceServer) {

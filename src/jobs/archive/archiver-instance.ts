@@ -89,6 +89,11 @@ export class ArchiverInstance implements JobInstance {
     this.recording = this.#keepRecording();
   }
 
+  /** It is null while the target cannot be opened. */
+  get archive(): Archive | null {
+    return this.#opened?.archive ?? null;
+  }
+
   async drain(reason: Error): Promise<void> {
     this.#draining.abort(reason);
     await this.recording;

@@ -33,7 +33,7 @@ export interface ArchiverParts extends Omit<InstanceParts, 'open' | 'recordFailu
 const FILES_IN_MEMORY = 8;
 
 /** Starts the job. Stop it before leadership is transferred: it then archives what is left. */
-export function startArchiver(parts: ArchiverParts): Pick<LeaderJob<ArchiverInstance>, 'stop'> {
+export function startArchiver(parts: ArchiverParts): Pick<LeaderJob<ArchiverInstance>, 'stop' | 'current'> {
   const { store, leadership, clock, logger, own, memoryBytes } = parts;
   const fileBytes = Math.min(FILE_BYTES, Math.floor(memoryBytes / FILES_IN_MEMORY));
   const recordFailures = new FailureLog('record the progress of the archive', parts);

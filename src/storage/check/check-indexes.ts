@@ -11,7 +11,7 @@ import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { corruption } from '../../record/corruption.ts';
 import { hashNumbers } from '../../record/event-id-hash.ts';
 import { ForgottenPositions } from '../reclaim/forgotten-positions.ts';
-import { noteReclaimed, noteWithoutContent } from '../reclaim/index-removal.ts';
+import { noteReclaimed, noteLostContent } from '../reclaim/index-removal.ts';
 import type { Positions } from '../reclaim/index-removal.ts';
 import type { Entries } from '../indexes/entries.ts';
 import { readManifest } from '../indexes/index-store.ts';
@@ -37,16 +37,18 @@ export async function checkIndexes(
   });
   const reclaimed = new ForgottenPositions();
   const withoutContent = isErasing ? new ForgottenPositions() : reclaimed;
+  const excusedIn = ({ definition }: ValueIndex): Positions => (isOfContent(definition) ? withoutContent : reclaimed);
   const [first] = checks;
   if (first === undefined) return;
   while (first.index.end < view.end) {
     const pages = await pagesFrom(view, first.index.end);
     for (const { appends } of pages) {
       noteReclaimed(reclaimed, appends);
-      if (isErasing) noteWithoutContent(withoutContent, appends);
+      if (isErasing) noteLostContent(withoutContent, appends);
     }
     for (const { index, runs, sums } of checks) {
       for (const { memtable } = index; index.add(pages); memtable.length = 0) {
+        memtable.remove((position) => excusedIn(index).has(position));
         for (let at = 0; at < memtable.length; at += 1) {
           const run = partitionPoint(runs.length, (i) => (runs[i]?.end ?? 0) <= (memtable.positions[at] ?? 0));
           sums[run] = (sums[run] ?? 0) + digestOf(memtable, at);
@@ -59,7 +61,7 @@ export async function checkIndexes(
   let checked = 0;
   const onLeaf = ({ length }: Entries): void => progress('indexRuns', (checked += length) / entries);
   for (const { index, runs, sums } of checks) {
-    const excused = isOfContent(index.definition) ? withoutContent : reclaimed;
+    const excused = excusedIn(index);
     for (const [i, run] of runs.entries()) {
       const isInPlace = run.first === (runs[i - 1]?.end ?? 0) && run.end <= view.end;
       if (isInPlace && (await problems.guard(() => sumOfRun(reader, run, excused, onLeaf))) === sums[i]) continue;

@@ -8,7 +8,7 @@ import { erasuresIn } from '../state/erasures.ts';
 import { retentionsIn } from '../state/retentions.ts';
 import { currentItems } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
-import { addFacts } from '../state/write-group.ts';
+import { addFacts } from '../state/index-terms.ts';
 import type { KeyValueEntry } from '../key-value/key-value.ts';
 import {
   erasureKey,
@@ -24,7 +24,7 @@ import { INLINE_PAGE_BYTES, PAGE_BYTES } from '../../record/page.ts';
 import { StoredRecord, verifyRecord } from '../../record/record.ts';
 import { recordsIn, RecordStub, RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
-import { decodeHead, encodeLocation, encodeRanges } from '../state/values.ts';
+import { decodeHead, encodeLocation, encodePendingErasure } from '../state/values.ts';
 import type { EventIdCheck } from './check-event-ids.ts';
 import { ExpectedEntries } from './expected-entries.ts';
 import type { ProblemList } from './problem-list.ts';
@@ -124,7 +124,9 @@ export class RecordCheck {
     const alone = value.length === 0 ? (items[0]?.bytes.length ?? 0) + 4 > INLINE_PAGE_BYTES : isInline;
     // An erased event without content is two bytes longer than before.
     const bytesMax = PAGE_BYTES + 2 * records.reduce((sum, record) => sum + erasedIn(record), 0);
-    if (!alone || (items.length > 1 && value.length > bytesMax)) {
+    // Erased fields may make a page of any size.
+    const hasGrown = items.length > 1 && records.some(({ hasErasedFields }) => hasErasedFields);
+    if (!hasGrown && (!alone || (items.length > 1 && value.length > bytesMax))) {
       throw corruption(`page at position ${position}`, `it has ${items.length} records in ${value.length} bytes`);
     }
     return items;
@@ -179,11 +181,11 @@ export class RecordCheck {
       () => `stream index entry of "${streamId}" revision ${firstRevision}`,
     );
     const erasures = record instanceof StoredRecord ? erasuresIn([record]) : [];
-    for (const { position, streamId: erased, ranges } of erasures) {
+    for (const { position, streamId: erased, ...erasure } of erasures) {
       if (position < this.#erasedThrough) continue;
       counts.erasures += 1;
       const key = erasureKey(erased, position);
-      this.#expected.expectValue(key, encodeRanges(ranges), () => `erasure in stream "${erased}"`);
+      this.#expected.expectValue(key, encodePendingErasure(erasure), () => `erasure in stream "${erased}"`);
     }
     this.#expected.expect(
       'head',

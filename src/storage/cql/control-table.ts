@@ -54,9 +54,9 @@ export interface ControlTable {
 
   /**
    * Makes servers that cannot follow a rewritten log refuse to start on a keyspace of schema 2. For
-   * `indexes`, it makes those without indexes refuse a keyspace of any schema.
+   * `indexes` or erased `fields`, it makes those without that feature refuse any keyspace.
    */
-  excludeOlder(reason?: 'indexes'): Promise<void>;
+  excludeOlder(reason?: 'indexes' | 'fields'): Promise<void>;
 }
 
 /** All tables of a store. */

@@ -47,6 +47,23 @@ export class Entries {
     for (let at = 0; at < length; at += 1) if (!isGone(this.positions[at] ?? 0)) this.pushFrom(this, at);
   }
 
+  /**
+   * Adds the entries from <= at < to of another list. Both lists must be in the same order: that of
+   * positions, or with `isByHash`, that of {@link sorted}.
+   */
+  insert(other: Entries, from: number, to: number, isByHash: boolean): void {
+    let own = this.length - 1;
+    for (let at = from; at < to; at += 1) this.pushFrom(other, at);
+    for (let [at, free] = [to - 1, this.length - 1]; at >= from; free -= 1) {
+      const byHash = isByHash ? (this.hashes[own] ?? 0) - (other.hashes[at] ?? 0) : 0;
+      const isOwnLast = own >= 0 && (byHash || (this.positions[own] ?? 0) - (other.positions[at] ?? 0)) > 0;
+      const [source, next] = isOwnLast ? [this, own--] : [other, at--];
+      this.hashes[free] = source.hashes[next] ?? 0;
+      this.positions[free] = source.positions[next] ?? 0;
+      this.pages[free] = source.pages[next] ?? 0;
+    }
+  }
+
   /** Returns a copy in the order of hashes. Entries with the same hash keep their order. */
   sorted(): Entries {
     const keys = new Float64Array(this.length);

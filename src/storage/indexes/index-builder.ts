@@ -22,15 +22,16 @@ import { Pace } from '../../lib/flow/pace.ts';
 import type { EntryRemoval, IndexRemoval, Positions } from '../reclaim/index-removal.ts';
 import { intersection } from '../state/position-ranges.ts';
 import type { PositionRanges } from '../state/position-ranges.ts';
-import type { Entries } from './entries.ts';
+import { Entries } from './entries.ts';
 import type { IndexStore, Run } from './index-store.ts';
 import type { Indexes } from './indexes.ts';
+import { KeptEntries } from './kept-entries.ts';
 import { pagesFrom, RecentWrites } from './page-feed.ts';
 import { leavesOf } from './run-blocks.ts';
 import { isOfContent } from './value-hashes.ts';
 import { ValueIndex } from './value-index.ts';
 import type { StateView } from '../state/state-view.ts';
-import { mergeRuns, runsToMerge } from './merge-runs.ts';
+import { mergeRuns, runsToMerge, withEntries } from './merge-runs.ts';
 import { LARGE_RUN_BYTES, StoredRuns } from './stored-runs.ts';
 
 /** The sizes with which new runs are written. Readers do not depend on them. */
@@ -176,25 +177,33 @@ export class IndexBuilder implements IndexRemoval {
     });
   }
 
-  async remove(gone: Positions, { what, shareMin = 0, onBytes }: EntryRemoval, signal: AbortSignal): Promise<void> {
+  keptEntries(): KeptEntries {
+    return new KeptEntries(this.#parts.indexes.list.filter(({ definition }) => isOfContent(definition)));
+  }
+
+  async remove(gone: Positions, { kept, shareMin = 0, onBytes }: EntryRemoval, signal: AbortSignal): Promise<void> {
     if (gone.first >= gone.end) return;
-    const affected = (): ValueIndex[] =>
-      this.#parts.indexes.list.filter(({ definition }) => what === 'events' || isOfContent(definition));
+    const affected = (): ValueIndex[] => this.#parts.indexes.list.filter((index) => kept?.covers(index) ?? true);
     await this.#extending.run(async () => {
       await this.#open();
       this.#recent.clear();
-      for (const { memtable } of affected()) memtable.remove((position) => gone.has(position));
+      for (const index of affected()) {
+        index.memtable.remove((position) => gone.has(position));
+        const more = kept?.between(index, index.storedEnd, index.end);
+        if (more !== undefined) index.memtable.insert(more, 0, more.length, false);
+      }
     });
     await this.#rewriting.run(async () => {
       for (const index of affected()) {
         for (const run of index.runs.filter(
           ({ first, end, entries }) => gone.countIn(first, end) > shareMin * entries,
         )) {
-          if (!index.runs.includes(run) || !(await this.#mayHave(run, gone, signal))) continue;
+          const more = kept?.between(index, run.first, run.end).sorted() ?? new Entries();
+          if (!index.runs.includes(run) || (more.length === 0 && !(await this.#mayHave(run, gone, signal)))) continue;
           const reason = this.#parts.pauseReason(run.bytes);
-          if (reason === null) await this.#replace(index, [run], gone, signal, onBytes);
+          if (reason === null) await this.#replace(index, [run], { gone, more, onBytes }, signal);
           // An erasure cannot wait for space. Other entries can wait for a later pass.
-          else if (what === 'content') this.#rebuild(index, run, `an erasure cannot rewrite it, because ${reason}`);
+          else if (kept !== undefined) this.#rebuild(index, run, `an erasure cannot rewrite it, because ${reason}`);
         }
       }
     });
@@ -305,23 +314,23 @@ export class IndexBuilder implements IndexRemoval {
     });
   }
 
-  /** Replaces neighbouring runs by one, without the entries that are gone. */
+  /** Replaces neighbouring runs by one. A single run may lose and gain entries. */
   async #replace(
     index: ValueIndex,
     runs: readonly Run[],
-    gone: Positions | null,
+    change: { gone: Positions; more: Entries; onBytes: EntryRemoval['onBytes'] } | null,
     signal: AbortSignal,
-    onBytes?: EntryRemoval['onBytes'],
   ): Promise<void> {
     const oldest = defined(runs[0], 'a run to replace');
-    const entries = runs.reduce((sum, run) => sum + run.entries, 0);
+    const entries = runs.reduce((sum, run) => sum + run.entries, change?.more.length ?? 0);
+    const leavesIn = (run: Run): AsyncGenerator<Entries, undefined> =>
+      change === null
+        ? this.#leaves(run, null, signal)
+        : withEntries(this.#leaves(run, change.gone, signal, change.onBytes), change.more);
     const plan = { first: oldest.first, end: runs.at(-1)?.end ?? 0, entries, width: this.#parts.shape.width };
     try {
       await this.#runs.write(plan, async (writer) => {
-        await mergeRuns(
-          runs.map((run) => this.#leaves(run, gone, signal, onBytes)),
-          writer,
-        );
+        await mergeRuns(runs.map(leavesIn), writer);
         const merged = await writer.finish();
         if (!runs.every((run) => index.runs.includes(run))) return;
         index.runs = index.runs.toSpliced(index.runs.indexOf(oldest), runs.length, merged);

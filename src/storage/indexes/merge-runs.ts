@@ -1,7 +1,7 @@
 /**
  * Merges neighbouring runs of an index. A lookup reads a block of each run, so runs must be few.
  */
-import type { Entries } from './entries.ts';
+import { Entries } from './entries.ts';
 import type { Run } from './index-store.ts';
 import type { RunWriter } from './run-blocks.ts';
 
@@ -29,6 +29,21 @@ export function runsToMerge(runs: readonly Run[]): readonly Run[] {
     if (weight >= GROWTH * (first.entries + 1)) return some;
   }
   return [];
+}
+
+/** Yields the leaves of a run with further entries, which must be sorted. */
+export async function* withEntries(leaves: AsyncIterable<Entries>, more: Entries): AsyncGenerator<Entries, undefined> {
+  let from = 0;
+  for await (const leaf of leaves) {
+    if (leaf.length === 0) continue;
+    const to = more.countUpTo(leaf.hashes[leaf.length - 1] ?? 0, leaf.positions[leaf.length - 1] ?? 0);
+    leaf.insert(more, from, to, true);
+    from = to;
+    yield leaf;
+  }
+  const rest = new Entries();
+  rest.insert(more, from, more.length, true);
+  yield rest;
 }
 
 interface Cursor {

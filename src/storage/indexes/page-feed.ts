@@ -5,7 +5,8 @@
 import { MiB } from '../../lib/sizes.ts';
 import type { Page } from '../../record/page.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
-import type { IndexedPage, ValueIndex } from './value-index.ts';
+import type { PageItem } from '../../record/removed-records.ts';
+import type { ValueIndex } from './value-index.ts';
 import { pageKey, positionOfKey } from '../state/keys.ts';
 import { bytesOf } from '../state/load/load-records.ts';
 import { assertRemoved, currentItems, pageWith } from '../state/state-view.ts';
@@ -19,6 +20,11 @@ const RECENT = { writesMax: 64, bytesMax: 2 * MiB };
 const PAGES_AT_ONCE = 128;
 /** A step fetches no more large records beyond this size, because each may take 64 MiB. */
 const LARGE_BYTES_AT_ONCE = MiB;
+
+export interface ReadPage {
+  readonly position: number;
+  readonly appends: readonly PageItem[];
+}
 
 interface Write {
   readonly pages: readonly Page[];
@@ -50,9 +56,9 @@ export class RecentWrites {
  * Returns some pages without a gap, from the one with this position on, which must be below the
  * view's end. Throws STORAGE_CORRUPT.
  */
-export async function pagesFrom(view: StateView, from: number): Promise<IndexedPage[]> {
+export async function pagesFrom(view: StateView, from: number): Promise<ReadPage[]> {
   const range = { gte: pageKey(await pageWith(view, from)), lt: pageKey(view.end) };
-  const pages: IndexedPage[] = [];
+  const pages: ReadPage[] = [];
   let next = from;
   let largeBytes = 0;
   for (const { key, value } of await view.keyValue.scan(range, { limit: PAGES_AT_ONCE })) {

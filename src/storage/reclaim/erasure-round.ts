@@ -6,6 +6,7 @@
  * (`state/garbage.ts`), which lists the pages whose former content may still be on this disk. If a
  * member has received a page that was already erased, as in a snapshot, it only reads that page.
  */
+import { RECLAIMED_EVENTS } from '../../domain/removal/erasure.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Pace } from '../../lib/flow/pace.ts';
 import { largeRecordKey, pageKey } from '../state/keys.ts';
@@ -36,17 +37,23 @@ export interface RoundProgress {
   totalBytes: number;
 }
 
-/** Carries out the erasures that are applied now, and keeps `progress` up to date. */
+/**
+ * Carries out the erasures that are applied now, and keeps `progress` up to date. `reclaim` must
+ * reclaim all that is removed.
+ */
 export async function runErasureRound(
   parts: ErasureParts,
   pace: Pace,
   progress: RoundProgress,
   signal: AbortSignal,
+  reclaim?: () => Promise<void>,
 ): Promise<{ readonly erasures: number; readonly pages: number; readonly below: number }> {
   const { state, clock, indexes, forgetLog } = parts;
   const { end } = state.view();
   const erased = state.erasures.beginRound();
   const { pages, ranges } = await eraseContent(state, erased, counting(pace, progress), { clock, signal });
+  // The leader could not search what it had reclaimed, and this member may be behind with that.
+  if (erased.of(RECLAIMED_EVENTS) !== null) await reclaim?.();
   const garbage = intersection(state.garbage.pages, ranges);
   if (garbage.length > 0) await purge(parts, garbage, pace, progress, signal);
   await indexes?.finishErasures(end, signal);
@@ -82,8 +89,8 @@ async function purge(
       onBytes(bytes);
       return pace.spend(bytes, signal);
     };
-    await removeLostContent(state.view(), pages, reading, async (gone) => {
-      await indexes.remove(gone, { what: 'content', onBytes }, signal);
+    await removeLostContent(state.view(), pages, reading, indexes, async (gone, kept) => {
+      await indexes.remove(gone, { kept, onBytes }, signal);
       pace.begin();
     });
   }

@@ -3,10 +3,14 @@
  * their positions, so the pages are rewritten first, and a repetition does not need the erased
  * values.
  */
-import { ERASED } from '../../lib/protobuf/event-fields.ts';
+import { ERASED, ERASED_FIELDS } from '../../lib/protobuf/event-fields.ts';
+import { endOf } from '../../ports/record-source.ts';
 import { StoredRecord } from '../../record/record.ts';
+import { recordsIn } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
-import { readRecords } from '../state/read/read-records.ts';
+import type { KeptEntries } from '../indexes/kept-entries.ts';
+import { pagesFrom } from '../indexes/page-feed.ts';
+import type { ReadPage } from '../indexes/page-feed.ts';
 import type { PositionRanges } from '../state/position-ranges.ts';
 import type { StateView } from '../state/state-view.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
@@ -16,8 +20,8 @@ export type Positions = Pick<ForgottenPositions, 'first' | 'end' | 'has' | 'coun
 
 /** Which entries to remove. */
 export interface EntryRemoval {
-  /** All entries of the events, or only those of their data and metadata. */
-  readonly what: 'events' | 'content';
+  /** An erasure sets this. It removes only the entries of data and metadata, and adds these. */
+  readonly kept?: KeptEntries;
   /** A run keeps its entries if it would lose a smaller share of them. The default is 0. */
   readonly shareMin?: number;
   /** Receives the bytes of runs while they are rewritten. */
@@ -28,6 +32,8 @@ export interface EntryRemoval {
 export interface IndexRemoval {
   /** Returns the size of the runs and memtables that may have content of these events. */
   contentBytes(ranges: PositionRanges): Promise<number>;
+  /** Call it after the pages were rewritten. */
+  keptEntries(): KeptEntries;
   /** Removes entries of these events. No page may still have what the entries stand for. */
   remove(gone: Positions, removal: EntryRemoval, signal: AbortSignal): Promise<void>;
   /** Takes all removed entries out of the engine's files. */
@@ -44,13 +50,18 @@ export function noteReclaimed(
   for (const item of items) if (!(item instanceof StoredRecord)) gone.add(item.firstPosition, item.count);
 }
 
-/** Adds the events without content among the items to the set. */
-export function noteWithoutContent(gone: ForgottenPositions, items: Parameters<typeof noteReclaimed>[1]): void {
-  for (const item of items) {
-    if (!(item instanceof StoredRecord)) gone.add(item.firstPosition, item.count);
-    else
-      for (let i = 0; i < item.count; i += 1)
-        if (item.fieldOffset(i, ERASED) !== -1) gone.add(item.firstPosition + i, 1);
+/** Adds the events that have lost all content or some fields among the items to the set. */
+export function noteLostContent(gone: ForgottenPositions, items: Parameters<typeof noteReclaimed>[1]): void {
+  noteReclaimed(gone, items);
+  for (const record of items.filter((item) => item instanceof StoredRecord)) {
+    for (const ordinal of erasedOrdinals(record)) gone.add(record.firstPosition + ordinal, 1);
+  }
+}
+
+function* erasedOrdinals(record: StoredRecord): Generator<number> {
+  for (let ordinal = 0; ordinal < record.count; ordinal += 1) {
+    const hasLostFields = record.hasErasedFields && record.fieldOffset(ordinal, ERASED_FIELDS) !== -1;
+    if (hasLostFields || record.fieldOffset(ordinal, ERASED) !== -1) yield ordinal;
   }
 }
 
@@ -62,17 +73,43 @@ export async function removeLostContent(
   view: StateView,
   ranges: PositionRanges,
   spend: (bytes: number) => Promise<void>,
-  remove: (gone: Positions) => Promise<void>,
+  indexes: Pick<IndexRemoval, 'keptEntries'>,
+  remove: (gone: Positions, kept: KeptEntries) => Promise<void>,
 ): Promise<void> {
   const gone = new ForgottenPositions();
+  let kept = indexes.keptEntries();
+  const removeIfFull = async (): Promise<void> => {
+    if (!gone.isFull && !kept.isFull) return;
+    await remove(gone, kept);
+    gone.clear();
+    kept = indexes.keptEntries();
+  };
+  for await (const pages of pagesIn(view, ranges)) {
+    for (const { position, appends } of pages) {
+      noteReclaimed(gone, appends);
+      for (const record of recordsIn(appends)) {
+        for (const ordinal of erasedOrdinals(record)) {
+          gone.add(record.firstPosition + ordinal, 1);
+          kept.add(record, ordinal, position);
+          if (kept.isFull) await removeIfFull();
+        }
+      }
+    }
+    await spend(sizeOf(pages.flatMap(({ appends }) => appends)));
+    await removeIfFull();
+  }
+  await remove(gone, kept);
+}
+
+/** Yields each page once, even if several ranges touch it. */
+async function* pagesIn(view: StateView, ranges: PositionRanges): AsyncGenerator<readonly ReadPage[]> {
+  let next = 0;
   for (const [from, to] of ranges) {
-    for await (const items of readRecords({ ...view, end: Math.min(to, view.end) }, from)) {
-      noteWithoutContent(gone, items);
-      await spend(sizeOf(items));
-      if (!gone.isFull) continue;
-      await remove(gone);
-      gone.clear();
+    const end = Math.min(to, view.end);
+    for (next = Math.max(next, from); next < end;) {
+      const pages = await pagesFrom({ ...view, end }, next);
+      next = Math.max(next, ...(pages.at(-1)?.appends.map(endOf) ?? []));
+      yield pages;
     }
   }
-  await remove(gone);
 }

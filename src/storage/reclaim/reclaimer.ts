@@ -8,6 +8,7 @@
  * erasures never wait for that. Must not know who decides what is removed.
  */
 import { membershipRefused } from '../../domain/errors.ts';
+import { RECLAIMED_EVENTS } from '../../domain/removal/erasure.ts';
 import { delay } from '../../lib/clock.ts';
 import { Pace } from '../../lib/flow/pace.ts';
 import { MiB } from '../../lib/sizes.ts';
@@ -49,6 +50,11 @@ export interface ReclaimerParts extends ErasureParts, ReclaimOptions {
    * archive. By default the disk never counts as full.
    */
   readonly isDiskFull?: () => boolean;
+  /**
+   * While it is true, space is freed as eagerly, but the archive is awaited. The size of this
+   * member's data then shows what a new copy would take.
+   */
+  readonly isOtherDiskFull?: () => boolean;
   /**
    * Returns the position below which the archive has all records. The default is Infinity, for a
    * store without an archive.
@@ -163,6 +169,11 @@ export class Reclaimer {
 
   get #isRoundDue(): boolean {
     return this.#parts.state.erasures.any && this.#parts.clock.monotonicMillis() >= this.#roundAt;
+  }
+
+  /** Such a round runs a pass itself, so it cannot take turns with one. */
+  get #erasureNeedsPass(): boolean {
+    return this.#parts.state.erasures.of(RECLAIMED_EVENTS) !== null;
   }
 
   /** A clock for the length of passes. It stands still during erasures and stalls. */
@@ -304,7 +315,7 @@ export class Reclaimer {
     const removeEntries = async (): Promise<void> => {
       const onBytes = (bytes: number): void => void (this.#workedBytes += bytes);
       const shareMin = kind === 'full' ? 0 : FREED_SHARE_MIN;
-      await indexes?.remove(pass.gone, { what: 'events', shareMin, onBytes }, signal);
+      await indexes?.remove(pass.gone, { shareMin, onBytes }, signal);
       this.#pace.begin();
       this.#freedBytes += await forgetIds(state, pass.forgotten, pace, signal);
       pass.gone.clear();
@@ -316,12 +327,12 @@ export class Reclaimer {
       await pace.spend(bytes, signal);
       if (pass.gone.isFull) await removeEntries();
       if (pass.readBytes < compactAt) continue;
-      compacted += await this.#freed.compactRecords(this.#isDiskFull, pace, signal);
+      compacted += await this.#freed.compactRecords(this.#isUrgent, pace, signal);
       compactAt = pass.readBytes + PIECE_BYTES_MAX;
     }
     await removeEntries();
-    compacted += await this.#freed.compactRecords(this.#isDiskFull, pace, signal);
-    if (compacted === 0 && kind !== 'full' && !(this.#isDiskFull && pass.freedBytes > 0)) return;
+    compacted += await this.#freed.compactRecords(this.#isUrgent, pace, signal);
+    if (compacted === 0 && kind !== 'full' && !(this.#isUrgent && pass.freedBytes > 0)) return;
     await this.#freed.compactEntries(compacted, pace, signal);
     await indexes?.compact(signal);
     // Removed events also take space in the Raft log and in the engine's write-ahead log.
@@ -342,6 +353,10 @@ export class Reclaimer {
     return this.#parts.isDiskFull?.() === true;
   }
 
+  get #isUrgent(): boolean {
+    return this.#isDiskFull || this.#parts.isOtherDiskFull?.() === true;
+  }
+
   #archivedEnd(): Promise<number> {
     return this.#parts.archivedEnd?.() ?? Promise.resolve(Infinity);
   }
@@ -352,7 +367,8 @@ export class Reclaimer {
    */
   #removalsEnd(archived: number): number {
     const { state } = this.#parts;
-    return Math.min(state.erasures.any ? state.erasures.through : state.view().end, this.#limit(archived));
+    const isWaiting = state.erasures.any && !this.#erasureNeedsPass;
+    return Math.min(isWaiting ? state.erasures.through : state.view().end, this.#limit(archived));
   }
 
   /**
@@ -369,7 +385,7 @@ export class Reclaimer {
       spend: async (bytes, signal) => {
         this.#workedBytes += bytes;
         await this.#pace.spend(bytes, signal);
-        if (!this.#isRoundDue) return;
+        if (!this.#isRoundDue || this.#erasureNeedsPass) return;
         await this.erase(signal);
         this.#task = 'reclaiming';
         this.#pace.begin();
@@ -385,7 +401,8 @@ export class Reclaimer {
     this.#task = 'erasing';
     this.#round = progress;
     this.#pace.begin();
-    const done = await runErasureRound(this.#parts, this.#pace, progress, signal).finally(() => {
+    const reclaim = (): Promise<void> => this.#reclaimAll(signal);
+    const done = await runErasureRound(this.#parts, this.#pace, progress, signal, reclaim).finally(() => {
       this.#workedBytes += progress.doneBytes;
       this.#round = null;
     });
@@ -398,6 +415,14 @@ export class Reclaimer {
     report('erasures carried out', done);
   }
 
+  /** An operator who has paused reclaiming may want to save removed events, so they stay. */
+  async #reclaimAll(signal: AbortSignal): Promise<void> {
+    if (this.#parts.bytesPerSecond === 0 || !this.#parts.state.retentions.any) return;
+    if (this.#progress.next < this.#progress.end) await this.pass('full', signal);
+    await this.pass('limits', signal);
+    this.#task = 'erasing';
+  }
+
   /** Returns the pass that must begin now, or null if there is nothing to do. */
   async #duePass(): Promise<PassKind | null> {
     const { state, clock } = this.#parts;
@@ -406,7 +431,7 @@ export class Reclaimer {
     if (this.#limit(archived) === 0) return null;
     const { next, end, since } = this.#progress;
     if (next < end || this.#isRequested) return 'full';
-    const limitsAt = Math.min(this.#limitsPassAt, this.#isDiskFull ? this.#urgentPassAt : Infinity);
+    const limitsAt = Math.min(this.#limitsPassAt, this.#isUrgent ? this.#urgentPassAt : Infinity);
     if (clock.monotonicMillis() >= limitsAt) return (await this.#hasSurplusEntries()) ? 'full' : 'limits';
     const { changes } = state.retentions;
     const hasChanged = changes !== this.#changesBefore;

@@ -12,19 +12,10 @@ import { currentItems, readHeads } from '../state/state-view.ts';
 import type { FetchedPage, StateView } from '../state/state-view.ts';
 import type { PositionRange } from '../state/position-ranges.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
-import { addFacts } from '../state/write-group.ts';
+import { IndexTerms } from '../state/index-terms.ts';
 import { RECORD_LENGTH_SIZE } from '../../record/group.ts';
 import type { WriteBatch } from '../key-value/key-value.ts';
-import {
-  keyText,
-  largeRecordKey,
-  pageKey,
-  readStreamIndexKey,
-  streamHeadKey,
-  streamIndexKey,
-  tagKey,
-  typeKey,
-} from '../state/keys.ts';
+import { largeRecordKey, pageKey, readStreamIndexKey, streamHeadKey, streamIndexKey, typeKey } from '../state/keys.ts';
 import { INLINE_PAGE_BYTES } from '../../record/page.ts';
 import { StoredRecord } from '../../record/record.ts';
 import { RemovedRange, stubOf } from '../../record/removed-records.ts';
@@ -237,20 +228,12 @@ function deleteSurplusFacts(
   before: readonly PageItem[],
   after: readonly PageItem[],
 ): void {
-  const types = new Set<string>();
-  const tags = new Set<string>();
-  const typesLeft = new Set<string>();
-  const tagsLeft = new Set<string>();
-  for (const item of before) if (item instanceof StoredRecord) addFacts(item, types, tags);
-  for (const item of after) if (item instanceof StoredRecord) addFacts(item, typesLeft, tagsLeft);
-  for (const type of types) if (!typesLeft.has(type)) batch.delete(typeKey(type, position));
-  const keysLeft = new Set([...tagsLeft].map((tag) => keyText(tagKey(tag, position))));
-  for (const tag of tags) {
-    if (tagsLeft.has(tag)) continue;
-    const key = tagKey(tag, position);
-    // Another tag of the page may have the same hash.
-    if (!keysLeft.has(keyText(key))) batch.delete(key);
-  }
+  const [terms, left] = [new IndexTerms(), new IndexTerms()];
+  for (const item of before) if (item instanceof StoredRecord) terms.add(item);
+  for (const item of after) if (item instanceof StoredRecord) left.add(item);
+  for (const type of terms.types) if (!left.types.has(type)) batch.delete(typeKey(type, position));
+  terms.dropTagsOf(left);
+  for (const key of terms.tagKeys(position)) batch.delete(key);
 }
 
 /** Whether the record is stored under its own key when it is alone in its page. */

@@ -50,7 +50,9 @@ export function rocksError(path: string, error: unknown): StoreError {
   if (/session is closed/i.test(text)) {
     return new StoreError('NOT_SERVING', 'the store is closed', { reason: 'closed' }, { cause: error });
   }
-  return new StoreError('STORAGE_IO', `RocksDB failed at ${path}: ${reason}`, { path, reason }, { cause: error });
+  const isFull = /No space left on device|Disk quota exceeded/.test(text);
+  const options = { cause: isFull ? Object.assign(new Error(reason, { cause: error }), { code: 'ENOSPC' }) : error };
+  return new StoreError('STORAGE_IO', `RocksDB failed at ${path}: ${reason}`, { path, reason }, options);
 }
 
 /** The error of a failed batch wraps the errors of its parts. */

@@ -13,7 +13,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
-import { systemClock } from '../../lib/clock.ts';
+import { delay, systemClock } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
@@ -59,6 +59,11 @@ const OPTIONS: RocksOptions = {
   blobFileSize: 0,
   enableBlobGarbageCollection: false,
 };
+
+/** How long we watch RocksDB repeat a compaction that has failed, and how often we look. */
+const COMPACTION_WAIT_MILLIS = 60_000;
+const POLL_MILLIS = 20;
+const NO_ROOM = 'While compacting: No space left on device';
 
 /** RocksDB properties exported as metrics, by metric name. */
 const GAUGES: ReadonlyMap<string, string> = new Map([
@@ -193,15 +198,41 @@ export class RocksKeyValue implements KeyValue {
   renew({ gte, lt }: KeyRange): Promise<void> {
     // No compaction may run meanwhile, because all other calls would wait for its end.
     return this.#compactions.run(async () => {
+      await this.#forgetFailedCompaction();
       // A file that moves to the last level as a whole keeps its tombstones.
       await this.#guard(() => compactRange(this.#database, gte, lt, 'force'));
       await this.flush();
-      this.#renewing = this.#renew();
-      await this.#renewing;
-      this.#renewing = null;
+      await this.#reopen();
       // The diagnostic log names the keys at which compactions stop.
       await this.#guard(() => deleteOldInfoLogs(this.#path));
     });
+  }
+
+  /**
+   * Once a compaction of its own has run out of space, RocksDB refuses ours, with a status that has
+   * no text, on which the binding crashes the process. Opened again, it tries its own once more.
+   */
+  async #forgetFailedCompaction(): Promise<void> {
+    const has = async (name: string): Promise<boolean> =>
+      Number(await this.#guard(() => this.#database.getProperty(`rocksdb.${name}`))) > 0;
+    if (!(await has('background-errors'))) return;
+    await this.#reopen();
+    for (let waited = 0; waited < COMPACTION_WAIT_MILLIS; waited += POLL_MILLIS) {
+      const isBusy = (await has('compaction-pending')) || (await has('num-running-compactions'));
+      if (await has('background-errors')) {
+        // After a failure with any other cause, a flush fails too, and names it.
+        await this.flush();
+        throw rocksError(this.#path, new Error(NO_ROOM));
+      }
+      if (!isBusy) return;
+      await delay(systemClock, POLL_MILLIS);
+    }
+  }
+
+  async #reopen(): Promise<void> {
+    this.#renewing = this.#renew();
+    await this.#renewing;
+    this.#renewing = null;
   }
 
   async #renew(): Promise<void> {
@@ -241,7 +272,10 @@ export class RocksKeyValue implements KeyValue {
         await compactRange(this.#database, key, key, 'force');
       }
     };
-    return this.#compactions.run(() => this.#guard(compact));
+    return this.#compactions.run(async () => {
+      await this.#forgetFailedCompaction();
+      await this.#guard(compact);
+    });
   }
 
   approximateSize(range: KeyRange): Promise<number> {

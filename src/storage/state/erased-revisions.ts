@@ -1,18 +1,29 @@
 /**
- * Sets of revisions of streams, as merged ranges: a lookup takes logarithmic time, and revisions
+ * What revisions of streams lose, as merged ranges: a lookup takes logarithmic time, and revisions
  * that are added twice take no more memory. Counts that memory.
  */
-import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { addLosses, fieldNames } from '../../domain/removal/erased-fields.ts';
+import type { ErasedFields, Losses } from '../../domain/removal/erased-fields.ts';
+import type { Erasure, RevisionRange } from '../../domain/removal/erasure.ts';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
 
-/** Approximate memory of a range, of a stream besides its id, and of an addition. */
+/** Approximate memory of a range, of a layer besides its texts, of a name, and of an addition. */
 const RANGE_BYTES = 16;
-const STREAM_BYTES = 150;
+const LAYER_BYTES = 250;
+const NAME_BYTES = 40;
 const ADDITION_BYTES = 50;
 
-export class ErasedRevisions {
+/** The revisions of one stream that lose the same. */
+interface Layer {
+  readonly fields: ErasedFields | undefined;
+  /** The fields as text, by which layers are compared. */
+  readonly key: string;
   /** The first and the last revision of each range, ascending and not adjacent. */
-  readonly #streams = new Map<string, readonly number[]>();
+  bounds: readonly number[];
+}
+
+export class ErasedRevisions {
+  readonly #streams = new Map<string, readonly Layer[]>();
   #additions = 0;
   #bytes = 0;
 
@@ -30,35 +41,56 @@ export class ErasedRevisions {
     return this.#streams.keys();
   }
 
-  /** Adds ascending, disjoint ranges. */
-  add(streamId: string, ranges: readonly RevisionRange[]): void {
-    const before = this.#streams.get(streamId);
-    const after = merge(before ?? [], ranges.flat());
-    this.#streams.set(streamId, after);
+  /** Adds ascending, disjoint ranges. Without `fields`, they lose all their content. */
+  add(streamId: string, ranges: readonly RevisionRange[], fields?: ErasedFields): void {
+    const key = fields === undefined ? '' : JSON.stringify(fields);
+    const layers = this.#streams.get(streamId) ?? [];
+    let layer = layers.find((one) => one.key === key);
+    if (layer === undefined) {
+      layer = { fields, key, bounds: [] };
+      this.#streams.set(streamId, layers.concat(layer));
+      this.#bytes += LAYER_BYTES + streamId.length + 2 * key.length + NAME_BYTES * fieldNames(fields).length;
+    }
+    const before = layer.bounds.length;
+    layer.bounds = merge(layer.bounds, ranges.flat());
     this.#additions += 1;
-    this.#bytes += ADDITION_BYTES + ((after.length - (before?.length ?? 0)) / 2) * RANGE_BYTES;
-    if (before === undefined) this.#bytes += STREAM_BYTES + streamId.length;
+    this.#bytes += ADDITION_BYTES + ((layer.bounds.length - before) / 2) * RANGE_BYTES;
   }
 
   /** Adds everything that `other` has. */
   addAll(other: ErasedRevisions): void {
-    for (const streamId of other.streamIds) this.add(streamId, other.ranges(streamId));
-    const more = other.#additions - other.#streams.size;
-    this.#additions += more;
-    this.#bytes += more * ADDITION_BYTES;
+    const additions = this.#additions + other.#additions;
+    for (const streamId of other.streamIds) {
+      for (const { ranges, fields } of other.layers(streamId)) this.add(streamId, ranges, fields);
+    }
+    this.#bytes += (additions - this.#additions) * ADDITION_BYTES;
+    this.#additions = additions;
   }
 
-  /** The ranges of a stream, ascending and not adjacent. */
+  /** The ranges of a stream for each kind of loss. */
+  layers(streamId: string): Pick<Erasure, 'ranges' | 'fields'>[] {
+    return (this.#streams.get(streamId) ?? []).map(({ fields, bounds }) => ({ ranges: rangesOf(bounds), fields }));
+  }
+
+  /** The ranges of a stream that lose anything, ascending and not adjacent. */
   ranges(streamId: string): readonly RevisionRange[] {
-    const bounds = this.#streams.get(streamId) ?? [];
-    return Array.from({ length: bounds.length / 2 }, (_, i) => [bounds[2 * i] ?? 0, bounds[2 * i + 1] ?? 0]);
+    const layers = this.#streams.get(streamId) ?? [];
+    return rangesOf(layers.reduce<readonly number[]>((all, { bounds }) => merge(all, bounds), []));
   }
 
-  /** Whether a revision of the stream is in the set; null if none is. */
-  of(streamId: string): ((revision: number) => boolean) | null {
-    const bounds = this.#streams.get(streamId);
-    return bounds === undefined ? null : (revision) => contains(bounds, revision);
+  /** What the revisions of the stream lose; null if none loses anything. */
+  of(streamId: string): Losses | null {
+    const layers = this.#streams.get(streamId);
+    return layers === undefined ? null : addLosses(layers.map(lossesOf));
   }
+}
+
+function lossesOf({ fields, bounds }: Layer): Losses {
+  return (revision) => contains(bounds, revision) && (fields ?? true);
+}
+
+function rangesOf(bounds: readonly number[]): RevisionRange[] {
+  return Array.from({ length: bounds.length / 2 }, (_, i) => [bounds[2 * i] ?? 0, bounds[2 * i + 1] ?? 0]);
 }
 
 /** Whether one of the ranges contains the revision. */

@@ -14,20 +14,20 @@
  * They are held in memory because every read would otherwise need a lookup in the engine while any
  * erasure is pending.
  */
+import { addLosses } from '../../domain/removal/erased-fields.ts';
+import type { Losses } from '../../domain/removal/erased-fields.ts';
 import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
-import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import type { Erasure } from '../../domain/removal/erasure.ts';
 import { hashText } from '../../record/event-id-hash.ts';
 import type { KeyValue, KeyValueEntry, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
 import { erasureKey, keyAfter, kindRange, metaKeys, positionOfKey, readTextKey } from './keys.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
-import { decodePosition, decodeRanges, encodePosition, encodeRanges } from './values.ts';
+import { decodePendingErasure, decodePosition, encodePendingErasure, encodePosition } from './values.ts';
 import { ErasedRevisions } from './erased-revisions.ts';
 
 /** An erasure, by the position of its event. */
-export interface AppliedErasure {
+export interface AppliedErasure extends Omit<Erasure, 'reason'> {
   readonly position: number;
-  readonly streamId: string;
-  readonly ranges: readonly RevisionRange[];
 }
 
 /** The events that one read must return without their content. */
@@ -35,7 +35,7 @@ export interface ErasedForRead {
   /** Whether there are any. */
   any(): boolean;
   /** See {@link Erasures.of}. */
-  of(streamId: string): ((revision: number) => boolean) | null;
+  of(streamId: string): Losses | null;
 }
 
 /**
@@ -76,7 +76,7 @@ export class Erasures {
         entries.map(({ key, value }) => ({
           position: positionOfKey(key),
           streamId: readTextKey(key),
-          ranges: decodeRanges(value),
+          ...decodePendingErasure(value),
         })),
       );
     }
@@ -112,8 +112,8 @@ export class Erasures {
   take(applied: readonly AppliedErasure[]): void {
     if (applied.length === 0) return;
     this.#changes += 1;
-    for (const { position, streamId, ranges } of applied) {
-      this.#waiting.add(streamId, ranges);
+    for (const { position, streamId, ranges, fields } of applied) {
+      this.#waiting.add(streamId, ranges, fields);
       this.#newest = Math.max(this.#newest, position);
       this.#ends.set(groupOf(streamId), this.#newest + 1);
     }
@@ -127,12 +127,11 @@ export class Erasures {
     return this.#ends.size === 0 ? 0 : Math.min(this.#through, this.#ends.get(groupOf(streamId)) ?? 0);
   }
 
-  /** Whether the revision of the stream is erased; null if none of the stream is. */
-  of(streamId: string): ((revision: number) => boolean) | null {
+  /** What the revisions of the stream lose; null if none loses anything. */
+  of(streamId: string): Losses | null {
     const waiting = this.#waiting.of(streamId);
     const round = this.#round.of(streamId);
-    if (waiting === null || round === null) return waiting ?? round;
-    return (revision) => waiting(revision) || round(revision);
+    return waiting === null ? round : addLosses([waiting, round]);
   }
 
   /** For a read that begins now. Call it before the read fetches anything. */
@@ -143,8 +142,7 @@ export class Erasures {
       of: (streamId) => {
         const found = [this.of(streamId)];
         for (let { end } = began; end !== null; { end } = end.next) found.push(end.erased.of(streamId));
-        const sets = found.filter((isErased) => isErased !== null);
-        return sets.length === 0 ? null : (revision) => sets.some((isErased) => isErased(revision));
+        return addLosses(found);
       },
     };
   }
@@ -213,7 +211,7 @@ async function* entriesIn(reader: KeyValueReader, keysOnly: boolean): AsyncGener
 
 /** Writes the entries of erasures that become visible with the same write. */
 export function writeErasures(batch: WriteBatch, applied: readonly AppliedErasure[]): void {
-  for (const { streamId, position, ranges } of applied) batch.put(erasureKey(streamId, position), encodeRanges(ranges));
+  for (const one of applied) batch.put(erasureKey(one.streamId, one.position), encodePendingErasure(one));
 }
 
 /** The erasures that appends request. */

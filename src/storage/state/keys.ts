@@ -151,10 +151,15 @@ export function typePrefixRange(prefix: string): KeyRange {
  */
 export function tagKey(tag: string, pagePosition: number): Uint8Array {
   hashText(tag, tagHash);
+  return hashedTagKey(tagHash.high, tagHash.low, pagePosition);
+}
+
+/** Like {@link tagKey}, for the two halves of the tag's hash. */
+export function hashedTagKey(high: number, low: number, pagePosition: number): Uint8Array {
   const key = Buffer.allocUnsafe(1 + 2 * NUMBER);
   key[0] = keyKinds.tag;
-  writeU32(key, 1, tagHash.high);
-  writeU32(key, 5, tagHash.low);
+  writeU32(key, 1, high);
+  writeU32(key, 5, low);
   writeU64(key, 1 + NUMBER, pagePosition);
   return key;
 }

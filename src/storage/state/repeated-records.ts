@@ -3,6 +3,8 @@
  * same bytes. If they differ, replicas have diverged, and the process ends before it makes things
  * worse.
  */
+import { addLoss } from '../../domain/removal/erased-fields.ts';
+import type { Loss } from '../../domain/removal/erased-fields.ts';
 import { assert } from '../../lib/assert.ts';
 import { eraseEvents } from '../../record/erase-events.ts';
 import { joinGroup } from '../../record/group.ts';
@@ -88,9 +90,10 @@ export function isSame(stored: PageItem, wanted: StoredAppend): boolean {
   if (stored.firstPosition !== wanted.firstPosition || stored.count !== wanted.count) return false;
   if (stored.firstRevision !== wanted.firstRevision) return false;
   const copies = [stored, new StoredRecord(wanted.bytes)];
-  const isErased = (revision: number): boolean => {
-    return copies.some((copy) => copy.event(revision - stored.firstRevision).erased === true);
-  };
-  const [one, other] = copies.map((copy) => eraseEvents(copy, isErased).bytes);
+  const lossIn = (copy: StoredRecord, ordinal: number): Loss =>
+    copy.erasedMessage(ordinal) === null || (copy.event(ordinal).erasedFields ?? false);
+  const losses = (revision: number): Loss =>
+    copies.map((copy) => lossIn(copy, revision - stored.firstRevision)).reduce(addLoss);
+  const [one, other] = copies.map((copy) => eraseEvents(copy, losses).bytes);
   return one !== undefined && other !== undefined && Buffer.compare(one, other) === 0;
 }

@@ -8,6 +8,7 @@ import { readU32, writeU32 } from '../../lib/big-endian.ts';
 import { corruption } from '../../record/corruption.ts';
 import type { StoredRecord } from '../../record/record.ts';
 import type { KeyValue, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
+import { erasuresIn } from './erasures.ts';
 import { Garbage } from './garbage.ts';
 import { metaKeys } from './keys.ts';
 import { decodeProgress, encodeProgress, NOTHING_INDEXED } from './event-id-index/index-shape.ts';
@@ -20,11 +21,12 @@ import type { AppliedState } from './values.ts';
  * The version of keys, values, pages, records and groups together. Increased with every change that
  * older code cannot read.
  */
-export const STATE_FORMAT = 5;
+export const STATE_FORMAT = 6;
 /** A state keeps an old format until a write needs a later one, so older versions can open it. */
 export const FORMAT_WITHOUT_EMPTY_RUNS = 2;
 export const FORMAT_WITHOUT_STREAM_RUNS = 3;
 export const FORMAT_WITHOUT_IMPORTS = 4;
+const FORMAT_WITHOUT_ERASED_FIELDS = 5;
 
 export interface StateMeta {
   readonly format: number;
@@ -83,8 +85,14 @@ export async function readFormat(reader: KeyValueReader): Promise<number> {
 
 /** Returns the format that a write needs, or 0 if every format can hold it. */
 export function formatFor(records: readonly StoredRecord[], hasEmptyRuns: boolean): number {
-  if (records.some(needsFormat5)) return STATE_FORMAT;
+  if (records.some(needsFormat6)) return STATE_FORMAT;
+  if (records.some(needsFormat5)) return FORMAT_WITHOUT_ERASED_FIELDS;
   return hasEmptyRuns ? FORMAT_WITHOUT_STREAM_RUNS : 0;
+}
+
+/** Whether the record has erased fields, or erases some. */
+export function needsFormat6(record: StoredRecord): boolean {
+  return record.isSystem ? erasuresIn([record]).some(({ fields }) => fields !== undefined) : record.hasErasedFields;
 }
 
 /** Whether the record has source positions, or tells of skipped revisions or forgotten ids. */

@@ -4,7 +4,8 @@
  * ranges, not whether the values match the records.
  */
 import type { StreamHead } from '../../domain/append.ts';
-import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { decodeErasure, encodeErasure } from '../../domain/removal/erasure.ts';
+import type { Erasure, RevisionRange } from '../../domain/removal/erasure.ts';
 import { readU32, readU64, writeU32, writeU64 } from '../../lib/big-endian.ts';
 import { checksum } from '../../record/checksum.ts';
 import { corruption } from '../../record/corruption.ts';
@@ -115,6 +116,20 @@ export function decodeRanges(value: Uint8Array): readonly RevisionRange[] {
   const count = Math.floor(value.length / 16);
   const numbers = decodeNumbers(value, 2 * count, 'ranges of erased revisions');
   return Array.from({ length: count }, (_, i) => [numbers[2 * i] ?? 0, numbers[2 * i + 1] ?? 0]);
+}
+
+type PendingErasure = Pick<Erasure, 'ranges' | 'fields'>;
+
+/** Encodes an erasure: its ranges, or JSON if it has fields. */
+export function encodePendingErasure({ ranges, fields }: PendingErasure): Uint8Array {
+  return fields === undefined ? encodeRanges(ranges) : encodeErasure({ streamId: '', ranges, fields, reason: '' });
+}
+
+/** Decodes an erasure. Throws STORAGE_CORRUPT. */
+export function decodePendingErasure(value: Uint8Array): PendingErasure {
+  // The first byte of a revision is 0.
+  const { ranges, fields } = (value[0] === 0 ? null : decodeErasure(value)) ?? {};
+  return ranges === undefined ? { ranges: decodeRanges(value) } : { ranges, fields };
 }
 
 /** Encodes a position: 8 bytes. */

@@ -7,22 +7,16 @@ import type { StreamHead } from '../../domain/append.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
 import type { WriteBatch } from '../key-value/key-value.ts';
-import { largeRecordKey, pageKey, streamHeadKey, streamIndexKey, tagKey, typeKey } from './keys.ts';
+import { IndexTerms } from './index-terms.ts';
+import { largeRecordKey, pageKey, streamHeadKey, streamIndexKey, typeKey } from './keys.ts';
 import { INLINE_PAGE_BYTES, pagesOf } from '../../record/page.ts';
 import type { Page } from '../../record/page.ts';
-import { StoredRecord } from '../../record/record.ts';
 import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { journalOfPages } from './stream-runs/journal-of-pages.ts';
 import { encodeHead, encodeLocation } from './values.ts';
 
 const EMPTY = new Uint8Array(0);
-
-/** The types and tags of an append's events. */
-export interface IndexTerms {
-  readonly types: Set<string>;
-  readonly tags: Set<string>;
-}
 
 /** Finding the terms of an append with fewer events takes less than a slice. */
 const LARGE_EVENTS = 512;
@@ -46,9 +40,9 @@ async function findIndexTerms(
 ): Promise<ReadonlyMap<StoredAppend, IndexTerms>> {
   const found = new Map<StoredAppend, IndexTerms>();
   for (const append of appends) {
-    const terms = { types: new Set<string>(), tags: new Set<string>() };
+    const terms = new IndexTerms();
     for (let from = 0; from < append.count; from += STEP_EVENTS) {
-      addFacts(append, terms.types, terms.tags, from, Math.min(from + STEP_EVENTS, append.count));
+      terms.add(append, from, Math.min(from + STEP_EVENTS, append.count));
       if (slices.over) await slices.next();
     }
     found.set(append, terms);
@@ -106,26 +100,10 @@ function writePage(batch: WriteBatch, page: Page, found: ReadonlyMap<StoredAppen
   if (large !== undefined) batch.put(largeRecordKey(page.position), large.bytes);
   // A large append has a page for itself.
   const known = large === undefined || found === null ? undefined : found.get(large as StoredAppend);
-  const terms = known ?? { types: new Set<string>(), tags: new Set<string>() };
+  const terms = known ?? new IndexTerms();
   for (const append of known === undefined ? page.appends : []) {
-    if (!(append instanceof RemovedRange || append instanceof RecordStub)) addFacts(append, terms.types, terms.tags);
+    if (!(append instanceof RemovedRange || append instanceof RecordStub)) terms.add(append);
   }
   for (const type of terms.types) batch.put(typeKey(type, page.position), EMPTY);
-  for (const tag of terms.tags) batch.put(tagKey(tag, page.position), EMPTY);
-}
-
-/** Adds the distinct types and tags of the events from `from` up to, but not including, `to`. */
-export function addFacts(
-  append: StoredAppend,
-  types: Set<string>,
-  tags: Set<string>,
-  from = 0,
-  to = append.count,
-): void {
-  for (let ordinal = from; ordinal < to; ordinal += 1) {
-    if (ordinal > 0 && append.repeatsFacts(ordinal)) continue;
-    const facts = append instanceof StoredRecord ? append.indexTerms(ordinal) : append.facts(ordinal);
-    types.add(facts.type);
-    for (const tag of facts.tags) tags.add(tag);
-  }
+  for (const key of terms.tagKeys(page.position)) batch.put(key, EMPTY);
 }

@@ -4,6 +4,8 @@
  *
  * An original is an earlier, deleted event of the same stream with the id of an erased one.
  */
+import { addLoss } from '../../domain/removal/erased-fields.ts';
+import type { Loss } from '../../domain/removal/erased-fields.ts';
 import { mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
@@ -20,9 +22,9 @@ const INDEXES_AT_ONCE = 16;
 
 /** What is known of one stream, from its end back to where the search has got. */
 interface Search {
-  /** The revision of each erased id. */
-  readonly erasedIds: Map<string, number>;
-  readonly originals: RevisionRange[];
+  /** The last revision of each erased id, and what its events lose. */
+  readonly erasedIds: Map<string, { readonly revision: number; readonly loss: Loss }>;
+  readonly originals: { readonly range: RevisionRange; readonly loss: Loss }[];
   deletedBelow: number;
   /** No event of the stream is below this position. */
   start: number;
@@ -46,14 +48,18 @@ export async function originalsOf(
   const searches = new Map<string, Search>();
   for (const streamId of erased.streamIds) {
     // An erasure from revision 0 on covers its originals itself.
-    if (erased.ranges(streamId).at(-1)?.[0] === 0) continue;
+    if (erased.layers(streamId).every(({ ranges }) => ranges.at(-1)?.[0] === 0)) continue;
     searches.set(streamId, { erasedIds: new Map(), originals: [], deletedBelow: 0, start: 0 });
   }
   await archive.retrying(() => searchBackwards(archive, Infinity, searches, erased));
   await relative?.archive.retrying(() => searchBackwards(relative.archive, relative.shared, searches, erased));
   const found = new ErasedRevisions();
-  for (const [streamId, { originals }] of searches)
-    if (originals.length > 0) found.add(streamId, mergeRanges(originals));
+  for (const [streamId, { originals }] of searches) {
+    for (const alike of Map.groupBy(originals, ({ loss }) => JSON.stringify(loss)).values()) {
+      const loss = alike[0]?.loss;
+      found.add(streamId, mergeRanges(alike.map(({ range }) => range)), typeof loss === 'object' ? loss : undefined);
+    }
+  }
   return found;
 }
 
@@ -86,16 +92,18 @@ function examine(
       described.deletedBelow = Math.max(described.deletedBelow, decodeRetention(encoded).forgottenBelow);
   }
   const search = searches.get(item.streamId);
-  const isErased = erased.of(item.streamId);
-  if (search === undefined || isErased === null) return;
+  const losses = erased.of(item.streamId);
+  if (search === undefined || losses === null) return;
   const { erasedIds, originals, deletedBelow } = search;
   search.start = item.streamNumber;
   if (!(item instanceof StoredRecord || item.hasIds)) return;
   for (let ordinal = 0; ordinal < item.count; ordinal += 1) {
     const revision = item.firstRevision + ordinal;
     const id = item.eventId(ordinal);
-    const erasedAt = erasedIds.get(id) ?? 0;
-    if (isErased(revision)) erasedIds.set(id, Math.max(erasedAt, revision));
-    else if (revision < Math.min(deletedBelow, erasedAt)) originals.push([revision, revision]);
+    const own = losses(revision);
+    const { revision: erasedAt, loss } = erasedIds.get(id) ?? { revision: 0, loss: false };
+    if (own !== false) erasedIds.set(id, { revision: Math.max(erasedAt, revision), loss: addLoss(own, loss) });
+    if (own !== true && revision < Math.min(deletedBelow, erasedAt))
+      originals.push({ range: [revision, revision], loss });
   }
 }

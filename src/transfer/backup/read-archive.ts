@@ -92,7 +92,7 @@ export async function* erasuresFrom(archive: Archive, position: number): AsyncGe
 /** Returns what the erasures at or above a position cover. */
 export async function erasedFrom(archive: Archive, position: number): Promise<ErasedRevisions> {
   const erased = new ErasedRevisions();
-  for await (const { streamId, ranges } of erasuresFrom(archive, position)) erased.add(streamId, ranges);
+  for await (const one of erasuresFrom(archive, position)) erased.add(one.streamId, one.ranges, one.fields);
   return erased;
 }
 

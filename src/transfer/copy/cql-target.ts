@@ -17,6 +17,8 @@ import { LogPages } from '../../storage/cql/log/log-pages.ts';
 import { readProgress, writeProgress } from '../../storage/cql/progress.ts';
 import { IntentLog } from '../../storage/cql/removal/intent-log.ts';
 import type { Ask, Retries } from '../../storage/cql/until-answered.ts';
+import { recordsIn } from '../../record/removed-records.ts';
+import { needsFormat6 } from '../../storage/state/state-meta.ts';
 import { EventState } from '../../storage/state/event-state.ts';
 import { readAllForwards } from '../../storage/state/read/read-all.ts';
 import { joinGroup } from '../../record/group.ts';
@@ -70,6 +72,7 @@ export async function openCqlTarget(
     verified,
     tail: () => state.tail(),
     add: async (group) => {
+      if (recordsIn(group.appends).some(needsFormat6)) await ask(() => tables.control.excludeOlder('fields'));
       const rows = rowsOf(group, randomUUID());
       if (!(await intentLog.allowsCommit(rows))) throw displaced();
       await withMark((mark, signal) => log.commit(rows, mark, signal));

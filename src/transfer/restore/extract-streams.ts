@@ -6,9 +6,10 @@
  * archive, and memory grows neither with the streams nor with their events.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
+import { commonNames } from '../../domain/removal/acl-lists.ts';
 import { handlerNameIn } from '../../domain/removal/command-snapshot.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
-import { readDocument } from '../../domain/removal/metadata-document.ts';
+import { allLists, readDocument } from '../../domain/removal/metadata-document.ts';
 import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { decodeRetention, KEEP_ALL, visibleFrom } from '../../domain/removal/retention.ts';
 import type { VisibleFrom } from '../../domain/removal/retention.ts';
@@ -49,8 +50,10 @@ export interface ExtractOptions {
 }
 
 export interface ExtractedStream extends StreamHistory {
-  /** The newest ACL that the stream has had from the moment on. */
+  /** The newest version of each list that the stream's ACL has had from the moment on. */
   lastAcl: StreamAcl | null;
+  /** The names that all those versions of the list of readers admit. */
+  readers?: readonly string[] | undefined;
   /** Only an undo has this. */
   loss?: Loss;
 }
@@ -69,6 +72,12 @@ export async function extractStreams(archive: Archive, options: ExtractOptions):
   const extract = new Extract(archive, options, moment);
   await extract.survey();
   return extract;
+}
+
+function followAcl(stream: ExtractedStream, acl: StreamAcl | null, isPast: boolean): void {
+  const { lastAcl = null, readers } = isPast ? {} : stream;
+  stream.lastAcl = acl && lastAcl ? allLists((list) => acl[list] ?? lastAcl[list]) : (acl ?? lastAcl);
+  stream.readers = commonNames(readers, acl?.read ?? undefined);
 }
 
 /** The selected streams and their events. {@link extractStreams} creates it. */
@@ -233,7 +242,7 @@ export class Extract {
       const { data, metadata, position, createdAt } = event;
       if (this.#lost !== null) followUndos(stream, event, this.moment.position);
       now.metadata = { data, position, createdAt };
-      stream.lastAcl = readDocument(data).acl ?? (isPast ? null : stream.lastAcl);
+      followAcl(stream, readDocument(data).acl, isPast);
       now.retention = decodeRetention(metadata);
       now.lastRevision = Math.max(now.lastRevision, now.retention.removedBelow - 1);
       this.#lost?.addDeletion(stream.streamId, now.retention.forgottenBelow);

@@ -58,12 +58,15 @@ export async function keepRestrictions(
 ): Promise<{
   readonly restrictions: readonly Restriction[];
   readonly administrators: readonly string[] | null;
+  readonly needsAuthentication: boolean;
   readonly directory: AccessDirectory;
 }> {
   const { earlier: then, now } = await directoriesIn(all, position);
   const hadUsers = then.users.length > 0;
   const found = restrictionsBetween(then, now);
-  const changes: readonly AccessChange[] = found.map(({ change }) => change);
+  const changes: AccessChange[] = found.map(({ change }) => change);
+  const { needsAuthentication } = now;
+  if (needsAuthentication && !then.needsAuthentication) changes.push({ kind: 'roles-enforced', value: {} });
   for (const change of changes) {
     await appendOwn(store, streamOf(change), [encodeChange(change, AUTHOR)]);
     then.fold(change);
@@ -74,6 +77,7 @@ export async function keepRestrictions(
   return {
     restrictions: found.flatMap(({ listed }) => listed),
     administrators: hadUsers ? administrators : null,
+    needsAuthentication,
     directory: then,
   };
 }

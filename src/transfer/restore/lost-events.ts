@@ -4,7 +4,7 @@
  * An earlier undo, even an interrupted one, has appended copies of events. Only the first event
  * with an id counts, the _original_, and it is erased if any of its copies is. But a copy that is
  * still readable keeps its content, because an erasure by tag also covers all removed events of a
- * stream, whatever they have.
+ * stream, whatever they have. The same holds for erased fields.
  *
  * Invariant: an equal id alone never brings back an event from before the moment, because
  * applications use the ids of a deleted stream again. Only the mark of an undo does that.
@@ -13,6 +13,8 @@ import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { deserialize, serialize } from 'node:v8';
 import { hasContent, withoutContent } from '../../domain/event.ts';
 import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
+import { afterLoss } from '../../domain/removal/erase-fields.ts';
+import type { ErasedFields } from '../../domain/removal/erased-fields.ts';
 import type { Erasure } from '../../domain/removal/erasure.ts';
 import { visibleFrom } from '../../domain/removal/retention.ts';
 import type { VisibleFrom } from '../../domain/removal/retention.ts';
@@ -38,15 +40,18 @@ export interface Loss {
 /** `copy` has the content of a copy that follows an erased event with its id. */
 const TABLES = `CREATE TABLE events (stream, revision, id, position, createdAt, erased, isKnown, copy,
     PRIMARY KEY (stream, revision)) WITHOUT ROWID; CREATE INDEX ids ON events (stream, id);
-  CREATE TABLE deletions (stream, below, PRIMARY KEY (stream, below)) WITHOUT ROWID`;
+  CREATE TABLE deletions (stream, below, PRIMARY KEY (stream, below)) WITHOUT ROWID;
+  CREATE TABLE erasedFields (stream, id, fields, PRIMARY KEY (stream, id, fields)) WITHOUT ROWID`;
 const OWN = 'FROM events WHERE stream = ?1';
 const BY_ID = 'FROM events INDEXED BY ids WHERE stream = ?1';
 const DELETIONS = 'FROM deletions WHERE stream = ?1';
+const IN_RANGE = 'WHERE stream = ?1 AND revision BETWEEN ?2 AND ?3 AND position < ?4';
 const SQL = {
   add: 'INSERT INTO events VALUES (?, ?, ?, ?, ?, ?, ?, ?)',
   addDeletion: 'INSERT OR IGNORE INTO deletions VALUES (?, ?)',
-  addErasure: `UPDATE events SET erased = 1, copy = NULL
-    WHERE stream = ?1 AND revision BETWEEN ?2 AND ?3 AND position < ?4`,
+  addErasure: `UPDATE events SET erased = max(erased, ?5), copy = NULL ${IN_RANGE}`,
+  addFields: `INSERT OR IGNORE INTO erasedFields SELECT stream, id, ?5 FROM events ${IN_RANGE}`,
+  fields: 'SELECT fields FROM erasedFields WHERE stream = ?1 AND id = ?2',
   earlier: `SELECT max(erased) AS value ${BY_ID} AND id = ?2`,
   // An undo ends with the copy of the newest original.
   isUnfinished: `SELECT NOT EXISTS (SELECT 1 ${BY_ID} AND id = newest.id AND revision BETWEEN ?3 AND ?4) AS value
@@ -54,8 +59,9 @@ const SQL = {
   trim: `DELETE ${OWN} AND (revision < ?2 OR (revision < ?3 OR createdAt < ?4) AND revision < ?5)`,
   unerased: `SELECT count(copy) AS value ${OWN} AND id IN (SELECT id ${OWN} AND erased)`,
   erase: `UPDATE events AS one
-    SET erased = 1, copy = (SELECT copy ${BY_ID} AND id = one.id AND revision >= ?2 AND createdAt >= ?3)
-    WHERE stream = ?1 AND id IN (SELECT id ${OWN} AND erased)`,
+    SET erased = id IN (SELECT id ${OWN} AND erased),
+      copy = (SELECT copy ${BY_ID} AND id = one.id AND revision >= ?2 AND createdAt >= ?3)
+    WHERE stream = ?1 AND id IN (SELECT id ${OWN} AND erased UNION SELECT id FROM erasedFields WHERE stream = ?1)`,
   // This finds the last deletion after which all earlier events returned before the next one.
   lastWhole: `SELECT max(below) AS value FROM (SELECT below, lead(below, 1, 1e18) OVER (ORDER BY below) AS next
     ${DELETIONS}) WHERE below <= (SELECT max(revision) ${OWN} GROUP BY id ORDER BY 1 LIMIT 1)
@@ -84,11 +90,13 @@ export class LostEvents {
   /** Takes events of the archive. */
   add(events: readonly RecordedEvent[]): void {
     for (const event of events) {
-      const { streamId, revision, id, position, createdAt, erased, type, contentType, data, metadata, tags } = event;
+      const { streamId, revision, id, position, createdAt, erased, erasedFields } = event;
+      const { type, contentType, data, metadata, tags } = event;
       const key = Buffer.from(streamId);
       const earlier = this.#value('earlier', key, id);
-      const copy =
-        earlier === 1 && hasContent(event) ? serialize({ id, type, contentType, data, metadata, tags }) : null;
+      const hasLost = earlier === 1 || (earlier !== null && this.#sql.fields.get(key, id) !== undefined);
+      const content = { id, type, contentType, data, metadata, tags, ...(erasedFields && { erasedFields }) };
+      const copy = hasLost && hasContent(event) ? serialize(content) : null;
       this.#sql.add.run(
         key,
         revision,
@@ -99,6 +107,7 @@ export class LostEvents {
         Number(earlier !== null),
         copy,
       );
+      if (erasedFields) this.#sql.addFields.run(key, revision, revision, position + 1, JSON.stringify(erasedFields));
     }
   }
 
@@ -113,8 +122,12 @@ export class LostEvents {
   }
 
   /** Takes an erasure of another lineage, which has the same events below the position `shared`. */
-  addErasure({ streamId, ranges }: Omit<Erasure, 'reason'>, shared: number): void {
-    for (const [from, to] of ranges) this.#sql.addErasure.run(Buffer.from(streamId), from, to, shared);
+  addErasure({ streamId, ranges, fields }: Omit<Erasure, 'reason'>, shared: number): void {
+    for (const [from, to] of ranges) {
+      const range = [Buffer.from(streamId), from, to, shared];
+      this.#sql.addErasure.run(...range, Number(fields === undefined));
+      if (fields !== undefined) this.#sql.addFields.run(...range, JSON.stringify(fields));
+    }
   }
 
   /**
@@ -154,10 +167,13 @@ export class LostEvents {
   originals(events: readonly RecordedEvent[]): RecordedEvent[] {
     return events.flatMap((event) => {
       const { streamId, revision, position, createdAt } = event;
-      const { erased, copy } = this.#sql.find.get(Buffer.from(streamId), revision) ?? {};
-      if (erased !== 1) return erased === undefined ? [] : event;
-      if (!(copy instanceof Uint8Array)) return withoutContent(event);
-      return { ...(deserialize(copy) as ProposedEvent), streamId, revision, position, createdAt };
+      const key = Buffer.from(streamId);
+      const { erased, copy } = this.#sql.find.get(key, revision) ?? {};
+      if (copy instanceof Uint8Array)
+        return { ...(deserialize(copy) as ProposedEvent), streamId, revision, position, createdAt };
+      if (erased !== 0) return erased === undefined ? [] : withoutContent(event);
+      const lost = this.#sql.fields.all(key, event.id).map(({ fields }) => JSON.parse(String(fields)) as ErasedFields);
+      return lost.reduce((left, fields) => afterLoss(left, fields), event);
     });
   }
 

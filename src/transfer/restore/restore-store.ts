@@ -59,6 +59,8 @@ export interface RestoreReport extends StoreIdentity {
   readonly restrictions: readonly Restriction[];
   /** The users with the role of administrators. Null means that the store never had users. */
   readonly administrators: readonly string[] | null;
+  /** Whether the archive records that. No release up to 0.8.0 has recorded it. */
+  readonly needsAuthentication: boolean;
   readonly warnings: readonly string[];
   /**
    * This is set only after a salvage that found positions lost. `time` is then that of its last

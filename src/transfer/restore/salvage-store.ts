@@ -56,7 +56,7 @@ export async function salvageStore(
     const renumbering = new Renumbering(position, keepRevisions ? await finallyRemoved(archive, options) : null);
     await addMissing(renumbered(archive, renumbering), target, options);
     if ((await forkedAt(target.state, parent)) === null) await appendFork(target, parent, position);
-    const { restrictions, administrators } = await keepRestrictions(ownRecords(archive, 0), Infinity, target);
+    const { directory: _, ...access } = await keepRestrictions(ownRecords(archive, 0), Infinity, target);
     const time = target.tail().lastCreatedAt;
     await target.flush();
     signal.throwIfAborted();
@@ -69,8 +69,7 @@ export async function salvageStore(
       position,
       time,
       ...counts,
-      restrictions,
-      administrators,
+      ...access,
       salvage,
       warnings: warningsOf(salvage, position, keepRevisions),
     };

@@ -8,7 +8,7 @@ import { keyKinds, keyText, pageKey, positionOfKey, tagKey, typeKey } from '../.
 import type { KeyRange } from '../../state/keys.ts';
 import { currentItems } from '../../state/state-view.ts';
 import type { StateView } from '../../state/state-view.ts';
-import { addFacts } from '../../state/write-group.ts';
+import { addFacts } from '../../state/index-terms.ts';
 import { isIndexTermKey } from '../keys/layout.ts';
 
 const EMPTY = new Uint8Array(0);

@@ -11,7 +11,7 @@ import { databaseLog } from './database-log.ts';
 import { databaseState } from './database-state.ts';
 import { readNodes } from './read-range.ts';
 import { followReplication } from './replication.ts';
-import { INDEXED_VERSION, SCHEMA_VERSION, schemaVersion } from './schema.ts';
+import { FIELDS_VERSION, INDEXED_VERSION, SCHEMA_VERSION, schemaVersion } from './schema.ts';
 
 /** How long a node is listed after its last beat, in seconds. */
 const NODE_SECONDS = 30;
@@ -89,7 +89,8 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
     },
 
     async excludeOlder(reason) {
-      const version = reason === 'indexes' ? INDEXED_VERSION : SCHEMA_VERSION;
+      const version =
+        reason === undefined ? SCHEMA_VERSION : { indexes: INDEXED_VERSION, fields: FIELDS_VERSION }[reason];
       if (((await schemaVersion(session)) ?? 0) >= version) return;
       // A keyspace without a row for its layout has the layout of schema 2. See `schema.ts`.
       await session.write([{ query: FORMAT, params: [0, version] }]);

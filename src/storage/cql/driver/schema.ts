@@ -17,6 +17,8 @@ import { UnfitDatabase } from './unfit-database.ts';
 export const SCHEMA_VERSION = 3;
 /** Row 0 gets this version with the first index. The tables and their layout stay the same. */
 export const INDEXED_VERSION = 4;
+/** Likewise, with the first erased field. */
+export const FIELDS_VERSION = 5;
 const OLDEST_VERSION = 2;
 
 /** How long a read waits for a silent replica. Healthy replicas answer sooner. */
@@ -111,13 +113,13 @@ export async function schemaVersion(
   if ((await session.read(query, [session.keyspace])).length === 0) return null;
   const [row] = await session.readExpected('SELECT version FROM format WHERE id = 0', []);
   const found = row === undefined ? null : numberIn(row, 'version');
-  if (found === null || (found >= OLDEST_VERSION && found <= INDEXED_VERSION)) return found;
+  if (found === null || (found >= OLDEST_VERSION && found <= FIELDS_VERSION)) return found;
   const { keyspace } = session;
   if (found < SCHEMA_VERSION) {
     throw new UnfitDatabase(
       `the tables in the keyspace ${keyspace} have version ${found}, but this version of graveyar needs ${OLDEST_VERSION} or later: copy the store to a data directory with the version that made them, and from there to a new keyspace`,
     );
   }
-  const message = `the tables in the keyspace ${keyspace} have version ${found}, but this version of graveyar uses only up to ${INDEXED_VERSION}: start the newer version that made them`;
-  throw new StoreError('STORAGE_FORMAT_TOO_NEW', message, { path: keyspace, found, supported: INDEXED_VERSION });
+  const message = `the tables in the keyspace ${keyspace} have version ${found}, but this version of graveyar uses only up to ${FIELDS_VERSION}: start the newer version that made them`;
+  throw new StoreError('STORAGE_FORMAT_TOO_NEW', message, { path: keyspace, found, supported: FIELDS_VERSION });
 }

@@ -24,6 +24,7 @@ import type { RemovingTerm } from '../removal/removing-term.ts';
 import { askWithin, giveUpAfter } from '../until-answered.ts';
 import type { Ask, Retries } from '../until-answered.ts';
 import { EventState } from '../../state/event-state.ts';
+import { needsFormat6 } from '../../state/state-meta.ts';
 import type { IndexShape } from '../../state/event-id-index/index-shape.ts';
 import type { EncodedGroup } from '../../../record/group.ts';
 import type { CommitOutcome, StoreTail } from '../../../ports/store.ts';
@@ -89,6 +90,7 @@ export class LeaderTerm implements RemovingTerm {
   #cancelSave: () => void = () => undefined;
   /** The end of the log for which the mark covers everything. */
   #savedEnd = -1;
+  #excludesOlder = false;
 
   private constructor(parts: TermParts, opened: OpenedTerm) {
     this.#parts = parts;
@@ -195,6 +197,13 @@ export class LeaderTerm implements RemovingTerm {
     const { log, keyValue, indexes } = this.#opened;
     this.#cancelSave();
     await indexes.room();
+    if (!this.#excludesOlder && group.appends.some(needsFormat6)) {
+      // Releases that would overlook erased fields must refuse the keyspace from now on.
+      this.#excludesOlder = true;
+      await this.ask(() => this.#parts.tables.control.excludeOlder('fields')).catch((error: unknown) =>
+        this.end(error),
+      );
+    }
     if (this.isOver) return 'lost-race';
     const rows = rowsOf(group, randomUUID());
     if (!(await this.intentLog.allowsCommit(rows).catch(() => false))) return 'lost-race';

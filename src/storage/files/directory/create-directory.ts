@@ -140,6 +140,12 @@ export async function isCreatable(fileSystem: FileSystem, path: string): Promise
   return (await fileSystem.exists(`${path}/${CREATING_FILE}`)) || isUnused(fileSystem, path);
 }
 
+/** Returns whether a server without other members would begin a new store at this path. */
+export async function createsStore(fileSystem: FileSystem, path: string): Promise<boolean> {
+  if (!(await fileSystem.exists(path))) return true;
+  return (await isCreatable(fileSystem, path)) && !(await awaitsSuccessor(fileSystem, path));
+}
+
 /** Throws STORAGE_CORRUPT unless the directory, which has no identity, is unused. */
 export async function refuseContent(fileSystem: FileSystem, path: string): Promise<void> {
   const names = await fileSystem.list(path);

@@ -28,12 +28,9 @@ export async function keepDiscarded(path: string, identity: Identity, spareBytes
   if ((await files.exists(`${to}/${IDENTITY_FILE}`)) && (await readIdentity(files, to)).memberId !== identity.memberId)
     return true;
   await removeDiscarded(path);
-  const names: string[] = [];
-  for (const part of PARTS) for (const name of await files.list(`${path}/${part}`)) names.push(`${part}/${name}`);
+  if ((await dataBytesIn(path)) > spareBytes) return false;
+  const names = await dataFilesIn(path);
   try {
-    let bytes = 0;
-    for (const name of names) bytes += (await stat(`${path}/${name}`)).size;
-    if (bytes > spareBytes) return false;
     for (const part of PARTS) await files.makeDirectory(`${to}/${part}`);
     for (const name of names) await link(`${path}/${name}`, `${to}/${name}`);
   } catch (error) {
@@ -43,6 +40,25 @@ export async function keepDiscarded(path: string, identity: Identity, spareBytes
   await writeIdentity(files, to, identity);
   await files.syncDirectory(path);
   return true;
+}
+
+/** Returns the size of what the directory at `path` would discard. Rejects with STORAGE_IO. */
+export async function dataBytesIn(path: string): Promise<number> {
+  let bytes = 0;
+  for (const name of await dataFilesIn(path)) {
+    // A running member deletes files meanwhile.
+    const found = await stat(`${path}/${name}`, { throwIfNoEntry: false }).catch((error: unknown) => {
+      throw fileSystemError('measure', path, error);
+    });
+    bytes += found?.size ?? 0;
+  }
+  return bytes;
+}
+
+async function dataFilesIn(path: string): Promise<string[]> {
+  const names: string[] = [];
+  for (const part of PARTS) for (const name of await files.list(`${path}/${part}`)) names.push(`${part}/${name}`);
+  return names;
 }
 
 /** Deletes the discarded data of the directory at `path`, if any. Rejects with STORAGE_IO. */

@@ -6,12 +6,14 @@
  */
 import { hashText } from '../../../record/event-id-hash.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
-import { addFacts } from '../write-group.ts';
+import { addFacts } from '../index-terms.ts';
 
 /**
  * An append with more events counts as having all terms, because decoding it would delay the write.
  */
 const EVENTS_MAX = 512;
+/** So do the appends that follow this many terms in one write, which would take much memory. */
+const TERMS_MAX = 16_384;
 /** Tracking slows appends, so it stops this many events after the last call of `of`. */
 const WATCHED_EVENTS = 100_000;
 
@@ -45,7 +47,7 @@ export class LastPositionByTerm {
     for (const append of appends) {
       end = append.firstPosition + append.count;
       this.#watched -= append.count;
-      if (this.#watched < 0 || append.count > EVENTS_MAX) this.#floor = end;
+      if (this.#watched < 0 || append.count > EVENTS_MAX || terms.size > TERMS_MAX) this.#floor = end;
       else addFacts(append, terms, terms);
     }
     for (const term of terms) this.#ends[this.#slotOf(term)] = end;

@@ -20,6 +20,7 @@ import {
   SYSTEM_PREFIX,
 } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
+import { earliestMicros } from '../../../lib/checked-clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import type {
@@ -389,7 +390,7 @@ export class EventReads {
    * have reclaimed what is too old.
    */
   #nowMicros(): number {
-    return Math.max(this.#clock.nowMicros(), this.#applied.lastCreatedAt());
+    return Math.max(earliestMicros(this.#clock), this.#applied.lastCreatedAt());
   }
 
   /** The head of a stream; null if the stream does not exist or is deleted. */

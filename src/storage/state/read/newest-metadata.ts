@@ -1,8 +1,10 @@
 /**
  * Finds the newest event of a metadata stream. Reclaiming removes all others.
  */
+import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { corruption } from '../../../record/corruption.ts';
 import { StoredRecord } from '../../../record/record.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { EventCache } from '../cache/event-cache.ts';
 import { RecordLoader } from '../load/load-records.ts';
 import { readHeads, itemWith } from '../state-view.ts';
@@ -16,7 +18,7 @@ export async function newestMetadata(
   view: StateView,
   metadataStreamId: string,
   cache: EventCache | null = null,
-): Promise<StoredRecord | null> {
+): Promise<StoredAppend | null> {
   const loader = new RecordLoader(view.keyValue, cache);
   for (let before = -1; ;) {
     const [head = null] = await readHeads(view.keyValue, [metadataStreamId]);
@@ -25,7 +27,12 @@ export async function newestMetadata(
     const wanted = { first: lastRevision, last: lastRevision };
     const loaded = await loader.ofStream({ streamId: metadataStreamId, head }, wanted, Infinity);
     const newest = loaded?.[0] ?? (await itemWith(view, lastPosition));
-    if (newest instanceof StoredRecord) return newest.isSystem ? newest : null;
+    if (newest instanceof StoredRecord) {
+      if (!newest.isSystem) return null;
+      // Custom metadata may wait for its erasure.
+      const [shown = newest] = subjectOf(metadataStreamId) === null ? [] : await view.visible([newest], head);
+      return shown;
+    }
     if (lastPosition === before) {
       throw corruption(`record at position ${lastPosition}`, 'it is removed, but holds the newest metadata');
     }

@@ -1,8 +1,7 @@
 /**
  * Reads what the state has for each position, without a gap, even while space is reclaimed.
  */
-import { eraseEvents } from '../../../record/erase-events.ts';
-import { StoredRecord } from '../../../record/record.ts';
+import { withoutErased } from '../../../record/erase-events.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import type { ErasedForRead } from '../erasures.ts';
 import type { StateView } from '../state-view.ts';
@@ -24,8 +23,7 @@ export async function* readRecords(
       for (const item of chunk) {
         const end = item.firstPosition + item.count;
         if (item.firstPosition > next || end <= next) break;
-        const isErased = item instanceof StoredRecord && erased?.any() === true ? erased.of(item.streamId) : null;
-        items.push(item instanceof StoredRecord && isErased !== null ? eraseEvents(item, isErased) : item);
+        items.push(erased?.any() === true ? withoutErased(item, erased) : item);
         next = end;
       }
       if (items.length > 0) yield items;

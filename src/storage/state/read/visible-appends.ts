@@ -2,6 +2,7 @@
  * Leaves removed events, and the content of erased ones, out of appends. All reads and all append
  * conditions pass through here. `src/domain/removal/retention.ts` decides which events are removed.
  */
+import type { Losses } from '../../../domain/removal/erased-fields.ts';
 import { visibleFrom } from '../../../domain/removal/retention.ts';
 import type { Retention, VisibleFrom } from '../../../domain/removal/retention.ts';
 import { eraseEvents } from '../../../record/erase-events.ts';
@@ -36,10 +37,10 @@ export async function visibleAppends(
   return erasures.any() ? left.map((append) => withoutErased(append, erasures.of(append.streamId))) : left;
 }
 
-function withoutErased(append: StoredAppend, isErased: ((revision: number) => boolean) | null): StoredAppend {
-  if (isErased === null) return append;
+function withoutErased(append: StoredAppend, losses: Losses | null): StoredAppend {
+  if (losses === null) return append;
   const whole = append instanceof StoredRecord ? append : new StoredRecord(append.bytes);
-  const erased = eraseEvents(whole, isErased);
+  const erased = eraseEvents(whole, losses);
   const removed = append.firstRevision - whole.firstRevision;
   return removed === 0 ? erased : new TrimmedAppend(erased, removed);
 }

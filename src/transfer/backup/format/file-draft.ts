@@ -12,9 +12,9 @@ import { RECORD_HEADER_BYTES, StoredRecord } from '../../../record/record.ts';
 import { RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import { erasuresIn } from '../../../storage/state/erasures.ts';
-import { needsFormat5 } from '../../../storage/state/state-meta.ts';
+import { needsFormat5, needsFormat6 } from '../../../storage/state/state-meta.ts';
 import type { Gap } from './gaps.ts';
-import { ARCHIVE_FORMAT, IMPORTS_FORMAT } from './manifest.ts';
+import { ARCHIVE_FORMAT, FIELDS_FORMAT, IMPORTS_FORMAT } from './manifest.ts';
 import type { FileFacts } from './names.ts';
 import { endsTransaction } from './record-file.ts';
 import type { Provenance } from './record-file.ts';
@@ -23,6 +23,11 @@ import type { Provenance } from './record-file.ts';
 type Start = Pick<PageItem, 'firstPosition' | 'createdAt'>;
 
 const startOf = ({ firstPosition, createdAt }: PageItem): Start => ({ firstPosition, createdAt });
+
+function formatOf(record: StoredRecord): number {
+  if (needsFormat6(record)) return FIELDS_FORMAT;
+  return needsFormat5(record) ? IMPORTS_FORMAT : ARCHIVE_FORMAT;
+}
 
 export class FileDraft {
   /** The format that the items need. */
@@ -100,7 +105,7 @@ export class FileDraft {
     if (!(item instanceof StoredRecord)) this.#gap ??= this.#opening ?? startOf(item);
     else if (item.isSystem)
       this.#erasuresEnd = Math.max(this.#erasuresEnd, (erasuresIn([item]).at(-1)?.position ?? -1) + 1);
-    if (item instanceof StoredRecord && needsFormat5(item)) this.format = IMPORTS_FORMAT;
+    if (item instanceof StoredRecord) this.format = Math.max(this.format, formatOf(item));
     this.#opening = endsTransaction(item) ? null : (this.#opening ?? startOf(item));
     if (item instanceof RemovedRange) return;
     this.hasMetadata ||= (!(item instanceof StoredRecord) || item.isSystem) && subjectOf(item.streamId) !== null;

@@ -15,6 +15,8 @@ import { isIntact, nameOf } from './names.ts';
 export const ARCHIVE_FORMAT = 1;
 /** Only a file with imported places has this format, so older releases read the others. */
 export const IMPORTS_FORMAT = 2;
+/** Likewise, for a file with erased fields, or with an erasure of fields. */
+export const FIELDS_FORMAT = 3;
 export const MANIFEST_NAME = /^manifest\.[\da-f]{32}$/;
 
 /** A store, and where its history came from. */

@@ -12,7 +12,7 @@ import type { PageItem } from '../../../record/removed-records.ts';
 import type { Seal } from './encryption.ts';
 import { decodeGapTable, encodeGapTable } from './gaps.ts';
 import type { Gap } from './gaps.ts';
-import { IMPORTS_FORMAT, tooNew } from './manifest.ts';
+import { FIELDS_FORMAT, tooNew } from './manifest.ts';
 import { announceGapTable, announceNoMetadata, isIntact, nameOf, stemOf } from './names.ts';
 import type { FileFacts, RecordFile } from './names.ts';
 
@@ -104,7 +104,7 @@ export async function unpackRecordFile(sealing: Sealing, file: RecordFile, conte
   const { lineage, seal } = sealing;
   if (content.length < HEADER_BYTES || !isIntact(lineage, file.name, content)) return null;
   const format = content.readUInt32BE(MAGIC.length);
-  if (format > IMPORTS_FORMAT) throw tooNew(`the file ${file.name}`, format, IMPORTS_FORMAT);
+  if (format > FIELDS_FORMAT) throw tooNew(`the file ${file.name}`, format, FIELDS_FORMAT);
   const packed = seal.open(`${lineage}/${stemOf(file)}/records`, content.subarray(indexEndOf(sealing, file)));
   if (packed === null) return null;
   return decompress(packed, { chunkSize: file.rawBytes + 64, maxOutputLength: file.rawBytes }).catch(() => null);

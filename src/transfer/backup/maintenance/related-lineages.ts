@@ -11,6 +11,7 @@ import { BackupError } from '../backup-error.ts';
 import { originalsOf } from '../erased-originals.ts';
 import { sharedEvents } from '../format/manifest.ts';
 import { folderOf } from '../format/names.ts';
+import type { Mark } from '../format/names.ts';
 import { manifestIn, openArchive } from '../open-archive.ts';
 import { erasedFrom } from '../read-archive.ts';
 import { eraseIn } from './erase-files.ts';
@@ -58,6 +59,31 @@ export async function eraseElsewhere(archive: Archive): Promise<ErasureReport> {
   return { rewritten, warnings: [...warnings, ...(await oldVersions(archive))] };
 }
 
+/** Returns the folders of the other lineages that no erasure of the archive reaches. */
+export async function unretiredLineages(archive: Archive): Promise<string[]> {
+  const found: string[] = [];
+  for (const folder of (await archive.target.list('')).folders) {
+    try {
+      const relative = await openRelative(archive, folder);
+      if (relative !== null && (await retirementOf(relative, archive)).state !== 'retired') found.push(folder);
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.code === 'UNAVAILABLE') throw error;
+      found.push(folder);
+    }
+  }
+  return found.sort();
+}
+
+async function retirementOf(
+  relative: Archive,
+  { manifest }: Archive,
+): Promise<{ readonly state: 'retired'; readonly mark: Mark } | { readonly state: 'grown' | 'active' }> {
+  const mark = relative.mark('retired');
+  if (mark === undefined || !(await relative.io.lines(mark)).has(folderOf(manifest.lineage)))
+    return { state: 'active' };
+  return relative.reach > mark.position ? { state: 'grown' } : { state: 'retired', mark };
+}
+
 /** Returns null if the folder has no other archive that shares events with this one. */
 async function openRelative({ target, manifest, key }: Archive, folder: string): Promise<Archive | null> {
   const other = folder === folderOf(manifest.lineage) ? null : await manifestIn(target, folder);
@@ -70,14 +96,14 @@ async function follow(archive: Archive, relative: Archive): Promise<ErasureRepor
   const shared = sharedEvents(manifest, relative.manifest);
   const { lineage } = relative.manifest;
   const own = folderOf(manifest.lineage);
-  const mark = relative.mark('retired');
-  const isOurs = mark !== undefined && (await relative.io.lines(mark)).has(own);
-  if (!isOurs || relative.reach > mark.position) {
-    const state = isOurs ? ', has grown since it was retired,' : '';
+  const retirement = await retirementOf(relative, archive);
+  if (retirement.state !== 'retired') {
+    const state = retirement.state === 'grown' ? ', has grown since it was retired,' : '';
     const keeps = `lineage ${lineage} shares ${counted(shared, 'event')} with this one${state} and keeps their content`;
     const command = `graveyar backup retire --from TARGET --lineage ${lineage} --successor ${manifest.lineage}`;
     return { rewritten: 0, warnings: [`${keeps}: if its store is gone for good, run "${command}"`] };
   }
+  const { mark } = retirement;
   const leftOut = `the ${counted(relative.end - shared, 'event')} that only lineage ${lineage} has`;
   const warnings = relative.end > shared ? [`no erasure reaches ${leftOut}, until you remove its folder`] : [];
   const erased = await erasedFrom(archive, mark.erased);

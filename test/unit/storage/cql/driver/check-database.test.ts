@@ -22,7 +22,7 @@ function check(second: Partial<typeof FIT>, acceptsUnsynced = false): Promise<un
       write: () => Promise.resolve(),
       swap: () => Promise.resolve({ applied: false, row: null }),
     },
-    acceptsUnsynced,
+    { cqlAcceptUnsynced: acceptsUnsynced, cqlAcceptOldScylla: false },
   );
 }
 

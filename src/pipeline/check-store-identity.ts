@@ -8,6 +8,7 @@ import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import { readDocument } from '../domain/removal/metadata-document.ts';
 import { forksIn, isSameStore, LINEAGE_STREAM, sharedWith } from '../domain/store-identity.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
+import { defined } from '../lib/assert.ts';
 import type { StoreReads } from '../ports/store-reads.ts';
 import type { AllRead, StreamRead, SubscriptionTarget } from './event-pipeline.ts';
 import { awaitCatchUp } from './read/consistency.ts';
@@ -45,7 +46,7 @@ export interface Origin {
  * Returns what an append relies on from stores other than `actual`. The list is nearly always
  * empty.
  */
-export function foreignOrigins({ streams, condition, store }: Append, actual: StoreIdentity): Origin[] {
+export function foreignOrigins({ streams, condition, checks = [], store }: Append, actual: StoreIdentity): Origin[] {
   const origins: Origin[] = [];
   for (const part of streams) {
     if (part.store !== undefined && !isSameStore(part.store, actual)) {
@@ -53,7 +54,12 @@ export function foreignOrigins({ streams, condition, store }: Append, actual: St
     }
   }
   if (store === undefined || isSameStore(store, actual)) return origins;
-  const places = [...streams.flatMap(seenByPart), { streamId: null, place: condition?.afterPosition ?? -1 }];
+  const checked = checks.flatMap((check) => seenByPart({ ...check, events: [] }));
+  const places = [
+    ...streams.flatMap(seenByPart),
+    ...checked,
+    { streamId: null, place: condition?.afterPosition ?? -1 },
+  ];
   return [...origins, ...places.map((seen) => ({ expected: store, seen }))];
 }
 
@@ -91,6 +97,28 @@ export async function checkOrigin(
   if (!store.caughtUp) await awaitCatchUp(parts, signal);
   const refusal = await refusalOfOrigin(store, actual, await readForks(store), { expected, seen });
   if (refusal !== null) throw refusal;
+}
+
+/**
+ * Rejects with STORE_CHANGED if a caller that names no store may have seen an event that a restore
+ * or a fork has lost.
+ */
+export async function checkUnknownOrigin(
+  parts: ConsistencyParts,
+  seen: SeenPlace | null,
+  signal: AbortSignal,
+): Promise<void> {
+  const { store } = parts;
+  if (seen === null) return;
+  if (!store.caughtUp) await awaitCatchUp(parts, signal);
+  const [earliest] = (await readForks(store)).toSorted((a, b) => a.position - b.position);
+  if (earliest === undefined || (await positionOf(store, seen)) < earliest.position) return;
+  const what = seen.streamId === null ? 'position' : 'revision';
+  const message =
+    `the store was restored or forked at position ${earliest.position}, so ${what} ${seen.place} may be that of a lost event: ` +
+    `pass the store in which it was recorded, or set anyStore to continue although events may be skipped`;
+  const actual = defined(store.identity, 'the identity of a store with a fork');
+  throw new StoreError('STORE_CHANGED', message, { expected: earliest.parent, actual });
 }
 
 /**

@@ -34,6 +34,8 @@ export interface PipelineOptions extends Pick<FoldReports, 'logger' | 'onFatal'>
    * without a budget.
    */
   readonly storeReads?: StoreReads;
+  /** The share of `storeReads` that {@link ComposedPipeline.forJobs} uses. Default: all of it. */
+  readonly jobReads?: StoreReads;
   readonly append?: Partial<AppendOptions>;
   readonly read?: Partial<ReadSettings>;
   readonly subscribe?: Omit<SubscriptionOptions, 'clock' | 'contact' | 'slices'>;
@@ -50,27 +52,48 @@ export interface ComposedPipeline extends EventPipeline {
    * The state of a move from another store. The pipeline begins to follow it at the first access.
    */
   readonly move: Move;
+  /**
+   * The same pipeline for background work. Its reads have a limit of their own and only a share of
+   * the memory, so that thousands of consumer groups cannot get an application's reads refused.
+   */
+  readonly forJobs: ComposedPipeline;
   /** Folds a system stream into memory until it is stopped; see {@link SystemStream}. */
   follow(streamId: string, fold: (event: RecordedEvent) => void, onProblem?: FoldReports['onProblem']): SystemStream;
 }
+
+/**
+ * The reads of jobs wait for memory and are not refused. The number of jobs is what limits them.
+ */
+const JOB_READS_MAX = 32_768;
 
 /**
  * Makes a pipeline over `store`. The caller owns the store: stop the pipeline, then close the
  * store.
  */
 export function createPipeline(store: Store, options: PipelineOptions = {}): ComposedPipeline {
-  const { clock = systemClock, contact = alwaysInTouch, storeReads = store, logger, onFatal } = options;
+  const { clock = systemClock, contact = alwaysInTouch, storeReads = store, jobReads = storeReads } = options;
   const slices = new WorkSlices(clock);
   const appends = new AppendPipeline(store, { clock, slices, ...options.append }, storeReads);
   const reads = createReads(storeReads, options.read, clock, contact, slices, appends.gaps);
+  const readsOfJobs = createReads(
+    jobReads,
+    { ...options.read, readsMax: JOB_READS_MAX },
+    clock,
+    contact,
+    slices,
+    appends.gaps,
+  );
   const subscriptions = createSubscriptions(storeReads, { ...options.subscribe, clock, contact, slices });
   let acls: StreamAcls | null = null;
   let forks: readonly ForkPoint[] | null = null;
   const follow: ComposedPipeline['follow'] = (streamId, fold, onProblem) =>
-    new SystemStream(storeReads, streamId, fold, clock, { logger, onFatal, onProblem });
+    new SystemStream(storeReads, streamId, fold, clock, { ...options, onProblem });
   let move: Move | null = null;
   const followedMove = (): Move => (move ??= new Move({ appends, reads, follow, clock }));
-  return {
+  const pipelineOver = (own: Reads, subscribe: EventPipeline['subscribe']): ComposedPipeline => ({
+    get forJobs() {
+      return forJobs;
+    },
     get acls() {
       return (acls ??= new StreamAcls(storeReads));
     },
@@ -90,27 +113,42 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
     },
     awaitsImport: () => appends.awaitsImport(),
     appends,
-    reads,
+    reads: own,
     subscriptions,
     append: (append, signal) => {
       const results = (isOfMove(append) ? followedMove() : appends).append(append, signal);
       return append.streams.some(mayRemove) ? onceVisible(store, results, signal) : results;
     },
+    ...readMethods(own),
+    subscribe,
+    async *records(from, signal) {
+      await storeReads.awaitLinearizable(signal);
+      for await (const items of storeReads.records(from)) {
+        signal.throwIfAborted();
+        yield items;
+      }
+    },
+    async stop() {
+      // End subscriptions and reads first, so that they do not wait for the appends in progress.
+      for (const part of [subscriptions, reads, readsOfJobs, acls]) part?.stop();
+      await appends.stop();
+      move?.stream.stop();
+    },
+  });
+  const forJobs = pipelineOver(readsOfJobs, (target, signal) =>
+    subscriptions.subscribe({ ...target, storeReads: jobReads }, signal),
+  );
+  return pipelineOver(reads, (target, signal) => subscriptions.subscribe(target, signal));
+}
+
+function readMethods(reads: Reads): Omit<Reads, 'catchUp' | 'active' | 'stop'> {
+  return {
     readStream: (read, signal) => reads.readStream(read, signal),
     readAll: (read, signal) => reads.readAll(read, signal),
     loadStream: (read, signal) => reads.loadStream(read, signal),
     loadAll: (read, signal) => reads.loadAll(read, signal),
     listStreams: (query, signal) => reads.listStreams(query, signal),
     metadata: (streamId, consistency, signal) => reads.metadata(streamId, consistency, signal),
-    subscribe: (target, signal) => subscriptions.subscribe(target, signal),
-    async stop() {
-      // End subscriptions and reads first, so that they do not wait for the appends in progress.
-      subscriptions.stop();
-      reads.stop();
-      acls?.stop();
-      await appends.stop();
-      move?.stream.stop();
-    },
   };
 }
 

@@ -8,7 +8,8 @@ import type { Filter } from '../domain/query/filter.ts';
 import type { SearchFindings } from '../domain/query/search-findings.ts';
 import type { Search } from '../domain/query/search.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
-import type { ReadDirection, StreamDocument, StreamSummary } from '../ports/store-reads.ts';
+import type { ReadDirection, StoreReads, StreamDocument, StreamSummary } from '../ports/store-reads.ts';
+import type { PageItem } from '../record/removed-records.ts';
 
 export { LOAD_BYTES_MAX } from '../ports/store-reads.ts';
 export type { StreamDocument };
@@ -145,9 +146,11 @@ export type SubscriptionTarget = (
 ) & {
   /**
    * The store that the start belongs to. See `checkOrigin` for other stores. If it is absent, any
-   * store will do.
+   * store will do, unless `needsStore` is set.
    */
   readonly store?: StoreIdentity | undefined;
+  /** Whether a start without `store` must be older than every fork. See `checkUnknownOrigin`. */
+  readonly needsStore?: boolean;
   /**
    * Whether `caught-up` follows all events that were acknowledged before the request, which needs a
    * leader. By default, it follows those that this member has applied.
@@ -157,6 +160,8 @@ export type SubscriptionTarget = (
    * The most events in a batch that is read from the store. By default, only bytes limit a batch.
    */
   readonly catchUpEvents?: number | undefined;
+  /** What the subscription catches up through. By default, it uses the reads of applications. */
+  readonly storeReads?: StoreReads;
 };
 
 /** `after`: after this revision (stream) or position (all). */
@@ -188,7 +193,7 @@ export interface StreamPage {
 }
 
 /** The pipeline, as a caller uses it. */
-export type CallerPipeline = Omit<EventPipeline, 'stop' | 'forks' | 'awaitsImport' | 'move'>;
+export type CallerPipeline = Omit<EventPipeline, 'stop' | 'forks' | 'awaitsImport' | 'move' | 'records'>;
 
 export interface EventPipeline {
   /** Cluster id and lineage of the store. Null while this process belongs to no cluster. */
@@ -258,6 +263,9 @@ export interface EventPipeline {
 
   /** The stream's metadata, or null when it never had any. Rejects with STREAM_TOMBSTONED. */
   metadata(streamId: string, consistency: ReadConsistency, signal: AbortSignal): Promise<StreamDocument | null>;
+
+  /** See `StoreReads.records`. They include removed events, so no caller may get them. */
+  records(from: number, signal: AbortSignal): AsyncIterable<readonly PageItem[]>;
 
   /**
    * Rejects new requests (NOT_SERVING), ends reads and subscriptions, and finishes the admitted

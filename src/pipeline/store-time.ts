@@ -44,7 +44,7 @@ export async function storeTime(
 }
 
 /** Returns the time of the newest event in microseconds. The store must have an event. */
-export async function newestTime(store: Store): Promise<number> {
+export async function newestTime(store: Pick<Store, 'records' | 'appliedEnd'>): Promise<number> {
   for await (const items of store.records(store.appliedEnd - 1)) return items.at(-1)?.createdAt ?? 0;
   return 0;
 }

@@ -111,8 +111,8 @@ export class AppendPipeline {
     this.#finished = this.#run().finally(stopListening);
   }
 
-  /** Lets a server carry its trust in the clock over a restart. */
-  get eventClock(): Pick<EventClock, 'trusted' | 'recall'> {
+  /** Lets a server carry its trust in the clock over a restart, and tells whether it has any. */
+  get eventClock(): Pick<EventClock, 'trusted' | 'recall' | 'doubt'> {
     return this.#eventClock;
   }
 
@@ -209,7 +209,8 @@ export class AppendPipeline {
   async #processGroup(): Promise<void> {
     const group = takeGroup(this.#admission.lanes, this.#options.group, this.#allowedSizes);
     this.#options.observer.queueMeasured(this.#admission.count, this.#admission.bytes, this.#groups.count);
-    const need = needOf(group, this.#options.awaitsImport);
+    const { needsMarks } = this.#eventClock;
+    const need = needOf(group, this.#options.awaitsImport, needsMarks);
     try {
       const inFlight = await this.#makeRoom();
       const refusing = refuseLostRevisions(group, this.#store);
@@ -217,14 +218,14 @@ export class AppendPipeline {
       inFlight.dropApplied(this.#store.appliedEnd);
       const facts = await unlessAborted(this.#interruption.signal, () => this.#store.loadForDecision(need));
       if (this.#room.isAwaitedBy(group)) await this.#room.wait(this.#interruption.signal);
-      if (this.#groups.broken) {
+      const time = this.#groups.broken ? null : this.#eventClock.forGroup(inFlight, facts, needsMarks);
+      if (time === null) {
         this.#admission.putBack(group);
         return;
       }
-      const time = this.#eventClock.forGroup(inFlight, facts);
       const decided = decideGroup(group, inFlight, facts, time, this.#store);
       this.#postpone(decided.postponed, inFlight.nextPosition);
-      if (decided.decisions.length === 0) return;
+      if (decided.decisions.length + decided.accepted.length === 0) return;
       const bytes = this.#groups.launch(decided, this.#epoch);
       if (bytes === 0) return;
       inFlight.closeGroup(bytes);
@@ -318,6 +319,7 @@ export class AppendPipeline {
     this.#admission.putBack(again);
     this.#forgetEpoch();
     this.#inFlight = null;
+    this.#eventClock.forgetMarks();
     this.#stale = false;
     if (this.#failure === null) this.#interruption = new AbortController();
   }

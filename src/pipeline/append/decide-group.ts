@@ -7,7 +7,8 @@ import type { Append, AppendResult, DecidedAppend, DecisionFacts } from '../../d
 import { decide } from '../../domain/decide.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import { notServing } from '../../domain/errors.ts';
-import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
+import { isSystemStream, readMetadataRules } from '../../domain/removal/stream-metadata.ts';
 import type { Store } from '../../ports/store.ts';
 import { END_OF_IMPORT, keepsTime } from '../system/await-import.ts';
 import { decideSequence, refusalOfCopy, refusalOfOtherTime } from './decide-imports.ts';
@@ -50,18 +51,26 @@ export function decideGroup(
   const decisions: AppendDecision[] = [];
   const accepted: DecidedAppend[] = [];
   const postponed: PendingAppend[] = [];
-  let { awaitsImport } = time;
+  let { awaitsImport, mark } = time;
   const copies = { bytes: 0 };
   const sources = positionSources(view, inFlight, store);
 
+  const accept = (parts: readonly DecidedAppend[]): void => {
+    for (const part of parts) {
+      view.add(part);
+      accepted.push(part);
+    }
+  };
+
   /**
    * Returns null if the condition of the append needs a search. `pending` is null for the store's
-   * own append that ends an import, which no limit may refuse.
+   * own appends, which no limit may refuse.
    */
   const decideOne = (append: Append, pending: PendingAppend | null): Answer | null => {
     const asked = append.streams[0]?.createdAt;
     const isBackdated = keepsTime(append, awaitsImport);
     const last = inFlight.lastCreatedAt;
+    const getsNow = asked === undefined && !isBackdated;
     const createdAt =
       asked === undefined ? Math.max(isBackdated ? EARLIEST_MICROS : time.now, last) : time.clock.kept(asked, last);
     const decision = decide(append, view, { nextPosition: inFlight.nextPosition, createdAt });
@@ -70,16 +79,20 @@ export function decideGroup(
     if (decision.kind === 'duplicate') return locateDuplicate(decision, sources);
     const { jump, parts } = decision;
     const refusal =
-      (time.clock.isHeld ? refusalOfOldTime(append, view) : null) ??
+      refusalOfOldTime(append, view, time.clock.doubt) ??
       (pending?.append.isSequence === true ? refusalOfOtherTime(asked ?? createdAt, createdAt) : null) ??
       (pending === null ? null : refusalByStore(append, pending.bytes, store)) ??
       refusalOfCopy(jump, copies);
     if (refusal !== null) return refusal;
-    for (const part of jump === null ? parts : [jump, ...parts]) {
-      view.add(part);
-      accepted.push(part);
+    if (getsNow) awaitsImport = false;
+    // A mark before an imported event would take that event's time from it.
+    if (getsNow && mark !== null) {
+      const first = mark;
+      mark = null;
+      void decideOne(first, null);
+      return decideOne(append, pending);
     }
-    if (asked === undefined && !isBackdated) awaitsImport = false;
+    accept(jump === null ? parts : [jump, ...parts]);
     return parts.map((part) => acceptedResult(part, view));
   };
 
@@ -100,16 +113,24 @@ export function decideGroup(
 }
 
 /** Events with an old time would expire early, or at once, in a stream with a maximum age. */
-function refusalOfOldTime({ streams }: Append, view: DecisionOverlay): StoreError | null {
-  const expiring = streams.find(
-    ({ streamId, createdAt }) =>
-      createdAt === undefined && !isSystemStream(streamId) && view.retention(streamId).maxAge !== null,
-  );
-  if (expiring === undefined) return null;
-  return notServing(
-    `the clock is far ahead of the newest event, so new events of stream "${expiring.streamId}" would get an old time and expire too early; ` +
-      'nothing was appended: retry when the clock has been steady for 15 minutes or, if it is right, restart the server with a larger --max-clock-step',
-  );
+function refusalOfOldTime({ streams }: Append, view: DecisionOverlay, doubt: string | null): StoreError | null {
+  if (doubt === null) return null;
+  const hasMaxAge = (streamId: string): boolean => view.retention(streamId).maxAge !== null;
+  for (const part of streams) {
+    const streamId = subjectOfPart(part);
+    if (part.createdAt !== undefined || part.erasure !== undefined || isSystemStream(streamId)) continue;
+    // Only a stream without a maximum age can have got events with an old time.
+    const setsFirstAge =
+      part.change === 'set' &&
+      !hasMaxAge(streamId) &&
+      view.stream(streamId) !== undefined &&
+      part.events.some(({ data }) => readMetadataRules(data).maxAgeSeconds !== null);
+    if (setsFirstAge || (part.change === undefined && hasMaxAge(streamId))) {
+      const problem = `new events of stream "${streamId}" could get an old time and expire too early: ${doubt}`;
+      return notServing(`${setsFirstAge ? 'the maximum age was not set' : 'nothing was appended'}, because ${problem}`);
+    }
+  }
+  return null;
 }
 
 /** Why an append that is otherwise accepted must wait; null: it need not. */

@@ -8,12 +8,14 @@ import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isSystemStream, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { IMPORT_STREAM } from '../system/await-import.ts';
+import { DOUBT_STREAM } from '../system/doubt-marks.ts';
 import type { PendingAppend } from './pending-append.ts';
 
-/** The combined need of all appends. */
-export function needOf(group: readonly PendingAppend[], awaitsImport = false): DecisionNeed {
+/** The combined need of all appends, with the heads of the store's own streams that they affect. */
+export function needOf(group: readonly PendingAppend[], awaitsImport = false, needsMarks?: boolean): DecisionNeed {
   const streams = new Map<string, ProposedEvent[]>();
   if (awaitsImport) streams.set(IMPORT_STREAM, []);
+  if (needsMarks) streams.set(DOUBT_STREAM, []);
   const documents: string[] = [];
   let firstRevisions: Map<string, number> | undefined;
   const needHead = (streamId: string): void => {

@@ -9,7 +9,7 @@ import type { DecisionView, StreamView } from '../../domain/decision-view.ts';
 import type { EventId } from '../../domain/event.ts';
 import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
-import { subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { metadataStreamOf, subjectOf, withoutCustom } from '../../domain/removal/stream-metadata.ts';
 import type { ConditionProgress } from './conditions/condition-progress.ts';
 import type { InFlightState } from './in-flight-state.ts';
 import type { InFlightStream } from './in-flight-stream.ts';
@@ -54,7 +54,12 @@ export class DecisionOverlay implements DecisionView {
   }
 
   document(streamId: string): Uint8Array | null {
-    return this.#inFlight.metadataOf(streamId)?.data ?? this.#facts.documents.get(streamId) ?? null;
+    const document = this.#inFlight.metadataOf(streamId)?.data ?? this.#facts.documents.get(streamId) ?? null;
+    const erased = this.#inFlight.erasedRevisionOf(metadataStreamOf(streamId));
+    if (document === null || erased === undefined) return document;
+    // A deletion copies the document, and must not bring erased members back.
+    const isErased = erased >= (this.stream(metadataStreamOf(streamId))?.head.lastRevision ?? 0);
+    return (isErased ? withoutCustom(document) : null) ?? document;
   }
 
   /** The result for {@link condition}. */

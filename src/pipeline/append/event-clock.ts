@@ -13,10 +13,14 @@
  *
  * A time that was trusted earlier, even before a restart, vouches for a clock that is near it. Such
  * a time never becomes the time of an event, so a wrong one does no lasting harm.
+ *
+ * While the voters' clocks leave the time in doubt, events get the earliest of their times, because
+ * the next event corrects a time that is too early.
  */
-import type { DecisionFacts } from '../../domain/append.ts';
-import { STEADY_MILLIS, AHEAD_MICROS } from '../../lib/checked-clock.ts';
+import type { Append, DecisionFacts } from '../../domain/append.ts';
+import { AHEAD_MICROS, CLOCKS_DISAGREE, earliestMicros, STEADY_MILLIS } from '../../lib/checked-clock.ts';
 import { IMPORT_STREAM } from '../system/await-import.ts';
+import { beginsDoubt, DOUBT_STREAM, doubtMark } from '../system/doubt-marks.ts';
 import type { AppendOptions } from './append-options.ts';
 import type { InFlightState } from './in-flight-state.ts';
 
@@ -25,13 +29,18 @@ import type { InFlightState } from './in-flight-state.ts';
  */
 const LATEST_MICROS = 7_258_118_400_000_000;
 
+const JUMPED_AHEAD =
+  'the clock is far ahead of the newest event; retry when it has been steady for 15 minutes or, if it is right, restart the server with a larger --max-clock-step';
+
 type EventClockOptions = Pick<AppendOptions, 'clock' | 'clockStepMillisMax' | 'awaitsImport' | 'observer' | 'logger'>;
 
 /** The time that the events of a group get. */
 export interface GroupTime {
   /** The time for events whose append gives none. */
   readonly now: number;
-  readonly clock: Pick<EventClock, 'kept' | 'isHeld'>;
+  readonly clock: Pick<EventClock, 'kept' | 'doubt'>;
+  /** The mark that must precede the first event with the time `now`, if any. */
+  readonly mark: Append | null;
   /** Whether the store awaits an import when the group begins. */
   readonly awaitsImport: boolean;
 }
@@ -49,6 +58,10 @@ export class EventClock {
   #given: Reading | null = null;
   /** The last time that {@link trusted} has returned, or that was recalled. */
   #trusted: Reading | null = null;
+  /** Why the last result of {@link next} may be too early, or null. */
+  doubt: string | null = null;
+  /** Whether the store's last mark begins a span of doubt. Null: that is not known. */
+  #isMarked: boolean | null = null;
   #held = false;
   #ahead = false;
   #isOutvoted = false;
@@ -58,12 +71,33 @@ export class EventClock {
     this.#steadySince = this.#read();
   }
 
-  /** Returns the time for the next group. `facts` are those that were loaded for that group. */
-  forGroup(inFlight: InFlightState, facts: DecisionFacts): GroupTime {
+  /** Whether the next group needs the head of the marks. Other groups are spared that read. */
+  get needsMarks(): boolean {
+    return this.#isMarked !== (this.doubt !== null);
+  }
+
+  /** Call this when the last mark may have changed, as under another leader. */
+  forgetMarks(): void {
+    this.#isMarked = null;
+  }
+
+  /**
+   * Returns the time for the next group, or null if the group must be loaded again, with the head
+   * of the marks. `hasMarks` says whether `facts` were loaded with it.
+   */
+  forGroup(inFlight: InFlightState, facts: DecisionFacts, hasMarks: boolean): GroupTime | null {
     const awaitsImport =
       this.#options.awaitsImport && !facts.heads.has(IMPORT_STREAM) && inFlight.stream(IMPORT_STREAM) === undefined;
     // Imported events may be years old, which is no sign that the clock has jumped.
-    return { now: this.next(awaitsImport ? 0 : inFlight.lastCreatedAt), clock: this, awaitsImport };
+    const now = this.next(awaitsImport ? 0 : inFlight.lastCreatedAt);
+    const time = { now, clock: this, awaitsImport, mark: null };
+    if (!hasMarks) return this.needsMarks ? null : time;
+    const revision = (inFlight.stream(DOUBT_STREAM)?.head ?? facts.heads.get(DOUBT_STREAM))?.lastRevision ?? -1;
+    this.#isMarked = beginsDoubt(revision);
+    if (!this.needsMarks) return time;
+    this.forgetMarks();
+    // Spans are looked up by time, so a mark must be later than the events before it.
+    return { ...time, now: Math.max(now, inFlight.lastCreatedAt + 1), mark: doubtMark(revision + 1) };
   }
 
   /**
@@ -72,7 +106,8 @@ export class EventClock {
    */
   next(last: number): number {
     const now = this.#read();
-    this.#reportLead(last - now.micros);
+    const { doubt } = this.#options.clock;
+    this.#reportLead(last - (doubt?.latest ?? now.micros));
     this.#reportOutvoted();
     if (!this.#isNear(this.#steadySince, now)) this.#steadySince = now;
     const expected = this.#expected(last, now);
@@ -80,7 +115,10 @@ export class EventClock {
     this.#reportHold(follows ? null : (now.micros - expected) / 1000);
     const micros = follows ? Math.max(now.micros, last) : Math.min(expected, Math.max(last, LATEST_MICROS));
     this.#given = { micros: follows ? now.micros : micros, monotonicMillis: now.monotonicMillis };
-    return micros;
+    this.doubt = follows ? null : JUMPED_AHEAD;
+    if (!doubt) return micros;
+    this.doubt = CLOCKS_DISAGREE;
+    return Math.min(micros, Math.max(last, doubt.earliest));
   }
 
   /**
@@ -89,7 +127,7 @@ export class EventClock {
    */
   trusted(last: number): number | null {
     const now = this.#read();
-    if (!this.#trusts(now, this.#expected(last, now))) return null;
+    if (this.#options.clock.doubt || !this.#trusts(now, this.#expected(last, now))) return null;
     this.#trusted = now;
     return now.micros;
   }
@@ -115,17 +153,12 @@ export class EventClock {
     return earlier !== null && Math.abs(now.micros - after(earlier, now)) <= this.#options.clockStepMillisMax * 1000;
   }
 
-  /** Whether the last result of {@link next} was behind the clock, which had jumped ahead. */
-  get isHeld(): boolean {
-    return this.#held;
-  }
-
   /**
    * The time of imported events that were created at `micros`: that time, unless it is before
    * `last` or in the future.
    */
   kept(micros: number, last: number): number {
-    return Math.max(last, Math.min(micros, this.#options.clock.nowMicros(), LATEST_MICROS));
+    return Math.max(last, Math.min(micros, earliestMicros(this.#options.clock), LATEST_MICROS));
   }
 
   /** Reports when the clock is no longer followed, and with null when it is followed again. */

@@ -10,7 +10,7 @@
  */
 import type { DecidedAppend } from '../../domain/append.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
-import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { assert } from '../../lib/assert.ts';
 import { ChurningMap } from '../../lib/collections/churning-map.ts';
@@ -34,6 +34,8 @@ export class InFlightState {
   prolongedEnd = 0;
   readonly #streams = new ChurningMap<string, InFlightStream>();
   readonly #groups: InFlightGroup[] = [];
+  /** By metadata stream: the newest in-flight erasure, and the last revision that it covers. */
+  readonly #erasedMetadata = new Map<string, { readonly position: number; readonly revision: number }>();
   #appends: DecidedAppend[] = [];
   #nextPosition: number;
   #lastCreatedAt: number;
@@ -83,6 +85,11 @@ export class InFlightState {
     return this.#removals === 0 ? undefined : this.#streams.get(metadataStreamOf(streamId))?.lastEvent;
   }
 
+  /** The highest revision of a metadata stream that an in-flight erasure covers. */
+  erasedRevisionOf(metadataStreamId: string): number | undefined {
+    return this.#erasedMetadata.get(metadataStreamId)?.revision;
+  }
+
   /** Adds an append that was just decided. */
   add(decided: DecidedAppend): void {
     assert(decided.firstPosition === this.#nextPosition, () => {
@@ -90,12 +97,21 @@ export class InFlightState {
     });
     this.#appends.push(decided);
     if (mayRemove(decided.streamId)) this.#removals += 1;
+    if (decided.streamId === ERASURES_STREAM) this.#noteErasures(decided);
     this.recent.add(decided);
     const stream = this.#streams.get(decided.streamId);
     if (stream === undefined) this.#streams.set(decided.streamId, new InFlightStream(decided));
     else stream.add(decided);
     this.#nextPosition += decided.events.length;
     this.#lastCreatedAt = decided.createdAt;
+  }
+
+  #noteErasures({ events, firstPosition: position }: DecidedAppend): void {
+    for (const { streamId, ranges } of events.flatMap(({ data }) => decodeErasure(data) ?? [])) {
+      if (subjectOf(streamId) === null) continue;
+      const revision = Math.max(ranges.at(-1)?.[1] ?? 0, this.erasedRevisionOf(streamId) ?? 0);
+      this.#erasedMetadata.set(streamId, { position, revision });
+    }
   }
 
   /** Closes a group of `bytes` bytes, which consists of everything added since the last call. */
@@ -117,6 +133,8 @@ export class InFlightState {
       this.#groups.shift();
     }
     if (end === 0) return;
+    for (const [streamId, { position }] of this.#erasedMetadata)
+      if (position < end) this.#erasedMetadata.delete(streamId);
     const kept = this.#appends.findIndex((decided) => decided.firstPosition >= end);
     const dropped = this.#appends.splice(0, kept === -1 ? this.#appends.length : kept);
     for (const { streamId } of dropped) {

@@ -14,7 +14,7 @@ import { readSummaries } from '../../record/event-summaries.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
 import { lastEvent, streamBatches } from '../read/stream-reads.ts';
 
-/** A larger event counts if it has the value even inside a word, because the test cannot pause. */
+/** A larger payload counts even with the value inside a word, because the test cannot pause. */
 const TESTED_BYTES_MAX = 1 * MiB;
 /** The count of a stream ends with the batch that reaches this size. */
 const COUNTED_BYTES = 1 * MiB;
@@ -52,9 +52,14 @@ export class NearCounter {
   #mentions({ type, erased, streamId, tags, data, metadata }: RecordedEvent): boolean {
     // A snapshot is erased together with the events that it was made of.
     if (erased === true || type === SNAPSHOT_TYPE) return false;
-    if (data.length + metadata.length > TESTED_BYTES_MAX) return true;
-    return [streamId, ...tags, decoder.decode(data), decoder.decode(metadata)].some(this.#hasWord);
+    return [[streamId, ...tags], data, metadata].some((part) => mentions(part, this.#hasWord));
   }
+}
+
+/** Returns whether texts, or a payload, have the word or may have it. */
+export function mentions(part: readonly string[] | Uint8Array, hasWord: (text: string) => boolean): boolean {
+  if (!(part instanceof Uint8Array)) return part.some(hasWord);
+  return part.length > TESTED_BYTES_MAX || hasWord(decoder.decode(part));
 }
 
 /** Counts the events with content. Beyond its first events, a stream counts as not erased. */

@@ -54,7 +54,5 @@ function withoutIndex(lookup: Lookup, indexes: readonly IndexStatus[]): string {
   if (limited !== undefined) {
     return `The index ${limited.name} helps only searches that name some of its event types, and no others.`;
   }
-  const [key = '', ...others] = lookup.paths;
-  if (others.length > 0) return 'An index of a field helps only a condition with one key.';
-  return `An index would help. An administrator can run: ${createIndexCommand(lookup.source, key)}`;
+  return `An index would help. An administrator can run: ${createIndexCommand(lookup.source, lookup.paths)}`;
 }

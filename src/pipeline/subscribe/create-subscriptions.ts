@@ -13,7 +13,7 @@ import { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import { noSubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
-import { checkOrigin, seenBySubscriber } from '../check-store-identity.ts';
+import { checkOrigin, checkUnknownOrigin, seenBySubscriber } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch, outOfTouch } from '../contact.ts';
 import type { EventPipeline, SubscriptionMessage, SubscriptionTarget } from '../event-pipeline.ts';
@@ -145,6 +145,7 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
       // Thousands of subscriptions may begin at once.
       if (slices.over) await slices.next();
       if (target.store !== undefined) await checkOrigin(parts, target.store, seenBySubscriber(target), signal);
+      else if (target.needsStore === true) await checkUnknownOrigin(parts, seenBySubscriber(target), signal);
       await awaitStart(parts, target, signal);
       const narrowed = search === null ? target : await skipOlder(store, target);
       signal.throwIfAborted();

@@ -305,6 +305,8 @@ export class Subscription implements LiveConsumer {
     if (this.#pass !== pass) return null;
     if (step !== null) {
       this.#progress.advance(step.lastExamined + 1);
+      // A job may need another read before it asks for more, and must not wait for its own memory.
+      if (this.#target.storeReads?.isShortOfMemory?.() === true) this.#releasePass();
       if (step.batch !== null) return this.#events(step.batch);
       return this.#checkpoint(this.#context.settings.checkpointPositions);
     }
@@ -322,7 +324,8 @@ export class Subscription implements LiveConsumer {
    * overflows.
    */
   #beginPass(): CatchUpPass {
-    const { store, hub, settings, slices } = this.#context;
+    const { hub, settings, slices } = this.#context;
+    const store = this.#target.storeReads ?? this.#context.store;
     const indexed = this.#target.kind === 'stream' || this.#filter?.scope === 'query';
     if (this.#detach === null && (indexed || hub.end - this.#progress.position <= settings.attachWithin)) {
       this.#liveFrom = hub.end;

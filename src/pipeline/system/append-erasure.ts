@@ -7,6 +7,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Append, AppendResult } from '../../domain/append.ts';
+import { fieldNames } from '../../domain/removal/erased-fields.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { Erasure, ErasureRequest } from '../../domain/removal/erasure.ts';
 import { defined } from '../../lib/assert.ts';
@@ -33,13 +34,13 @@ export async function appendErasure(
   if (repeats(request, earlier && decodeErasure(earlier.data))) return results;
   const events = part.events.map((event) => ({
     ...event,
-    id: uuidOfName(JSON.stringify([event.id, request.streamId, request.ranges])),
+    id: uuidOfName(JSON.stringify([event.id, request.streamId, request.ranges, ...fieldNames(request.fields)])),
   }));
   return caller.append({ ...append, streams: [{ ...part, events }] }, signal);
 }
 
-function repeats({ streamId, ranges }: ErasureRequest, stored: Erasure | null): boolean {
-  if (stored?.streamId !== streamId) return false;
+function repeats({ streamId, ranges, fields }: ErasureRequest, stored: Erasure | null): boolean {
+  if (stored?.streamId !== streamId || !isDeepStrictEqual(stored.fields, fields)) return false;
   // An erasure of all events is stored as the range that the stream had at that time.
   return isDeepStrictEqual(stored.ranges, ranges ?? [[0, stored.ranges[0]?.[1]]]);
 }

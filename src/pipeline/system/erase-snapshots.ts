@@ -10,6 +10,7 @@ import type { AppendResult, UnversionedAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { NO_SNAPSHOT_TYPE } from '../../domain/removal/command-snapshot.ts';
+import type { ErasedFields } from '../../domain/removal/erased-fields.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
 import { readDocument } from '../../domain/removal/metadata-document.ts';
@@ -20,7 +21,7 @@ import type { CallerPipeline } from '../event-pipeline.ts';
 import { eventFrom } from '../read/stream-reads.ts';
 import { eventsOfHandlers, namedLikeSnapshots } from './find-snapshots.ts';
 
-interface Eraser {
+export interface Eraser {
   /** The `$erasure` event from which the further erasures get their ids and their metadata. */
   readonly cause: Pick<ProposedEvent, 'id' | 'contentType' | 'metadata'>;
   readonly reason: string;
@@ -50,7 +51,7 @@ export async function eraseSnapshots(
   const eraser = { cause, reason: erasure.reason, system, signal };
   const older = streams.filter(({ firstPosition }) => !erased.duplicate || firstPosition <= erased.lastPosition);
   // The caller waits for the returned erasure, so it must come last, and name the caller's stream.
-  return (await eraseSnapshotsIn(older, eraser)) ? erase(streamId, erasure.ranges, eraser) : erased;
+  return (await eraseSnapshotsIn(older, eraser)) ? erase(streamId, erasure.ranges, eraser, erasure.fields) : erased;
 }
 
 /** Erases what command handlers have written to these streams. Returns whether there was any. */
@@ -87,10 +88,16 @@ async function keepsOneEvent(streamId: string, { system, signal }: Eraser): Prom
   return document !== null && readDocument(document.data).maxCount === 1;
 }
 
-function erase(streamId: string, ranges: readonly RevisionRange[], eraser: Eraser): Promise<AppendResult> {
+function erase(
+  streamId: string,
+  ranges: readonly RevisionRange[],
+  eraser: Eraser,
+  fields?: ErasedFields,
+): Promise<AppendResult> {
   const { contentType, metadata } = eraser.cause;
   const events = [{ ...NO_CONTENT, id: idFor(streamId, eraser), type: ERASURE_EVENT_TYPE, contentType, metadata }];
-  return append({ streamId: ERASURES_STREAM, events, erasure: { streamId, ranges, reason: eraser.reason } }, eraser);
+  const erasure = { streamId, ranges, fields, reason: eraser.reason };
+  return append({ streamId: ERASURES_STREAM, events, erasure }, eraser);
 }
 
 async function append(part: UnversionedAppend, { system, signal }: Eraser): Promise<AppendResult> {

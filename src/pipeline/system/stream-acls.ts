@@ -42,9 +42,14 @@ export class StreamAcls {
     return this.#version;
   }
 
+  /** Whether no stream has ever had metadata. */
+  get isEmpty(): boolean {
+    return this.#store.removals === 0;
+  }
+
   /** The ACL of a stream; null: it has none. Answers at once if it is in memory. */
   of(streamId: string): StreamAcl | null | Promise<StreamAcl | null> {
-    if (this.#store.removals === 0) return null;
+    if (this.isEmpty) return null;
     const held = this.#held.get(streamId);
     return held === undefined ? this.#load(streamId) : held;
   }

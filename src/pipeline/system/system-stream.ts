@@ -155,7 +155,9 @@ export class SystemStream {
       }
     } catch (error) {
       // Anyone may ask for the problem, and only the log may name the files of the server.
-      if (this.#isBehind) this.#report(`cannot ${this.#task.task}: see the log`);
+      const reason = isStoreError(error) && error.is('NOT_SERVING') ? error.details.reason : null;
+      if (this.#isBehind)
+        this.#report(reason === null ? `cannot ${this.#task.task}: see the log` : `does not serve (${reason})`);
       throw error;
     }
   }

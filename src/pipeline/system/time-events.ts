@@ -24,6 +24,13 @@ export const TIME_EVENT_MILLIS = 60_000;
 const NO_BYTES = new Uint8Array(0);
 const TIME_EVENT = { type: '$time', data: NO_BYTES, contentType: '', metadata: NO_BYTES, tags: [] };
 
+/** Appends an event that has nothing but the present time. */
+export async function appendTimeEvent(pipeline: TimeEventParts['pipeline'], signal: AbortSignal): Promise<void> {
+  const events = [{ ...TIME_EVENT, id: randomUUID() }];
+  const part = { streamId: '$time', events, expectedVersion: { kind: 'any' } } as const;
+  await pipeline.append({ streams: [part], condition: null }, signal);
+}
+
 /**
  * Appends time events to the stream `$time` when they are needed. Returns a function that stops
  * this.
@@ -33,9 +40,7 @@ export function appendTimeEvents({ pipeline, store, clock, logger, leads }: Time
   const { signal } = stopped;
   const appendIfNeeded = async (): Promise<void> => {
     if (!leads() || store.removals === 0 || store.refuseAppend(0, 'events') === null) return;
-    const events = [{ ...TIME_EVENT, id: randomUUID() }];
-    const part = { streamId: '$time', events, expectedVersion: { kind: 'any' } } as const;
-    await pipeline.append({ streams: [part], condition: null }, signal);
+    await appendTimeEvent(pipeline, signal);
   };
   const task = { task: 'advance the time of a full store', clock, logger, signal, pauseMillis: TIME_EVENT_MILLIS };
   const cancel = clock.setTimer(TIME_EVENT_MILLIS, () => void keepRepeating(task, appendIfNeeded));

@@ -69,7 +69,12 @@ it('refuses a search beyond the limit, until one is cancelled', () => {
 it('pauses within a large event, and goes on with its other fields', async () => {
   const content = { ...proposed(1), data: Buffer.alloc(20 * BYTES_AT_ONCE, 'n'), metadata: Buffer.from('needle') };
   const event = { ...content, tags: [], streamId: 's', revision: 1, position: 2, createdAt: 3, erased: false };
-  const batch = { wire: ReadResponse.encode({ events: [event] }).finish(), count: 1, lastRevision: 1, lastPosition: 2 };
+  const batch = {
+    wire: ReadResponse.encode({ events: [{ ...event, erasedFields: undefined }] }).finish(),
+    count: 1,
+    lastRevision: 1,
+    lastPosition: 2,
+  };
   let pauses = 0;
   const filter = new BatchFilter(SEARCH, () => Promise.resolve(void (pauses += 1)));
   expect(await filter.matching(batch)).toMatchObject({ count: 1, lastRevision: 1, lastPosition: 2 });

@@ -188,8 +188,7 @@ export class ConditionChecks {
         if (query.query === EVERY_EVENT && append.isSystem) continue;
         for (let at = Math.max(0, checkedEnd - append.firstPosition); at < append.count; at += step) {
           const match = firstMatch(query, append, at, Math.min(at + step, append.count));
-          if (match !== null && (condition.hidden === null || !(await condition.ignores(append.streamId))))
-            return match;
+          if (match !== null && (condition.hidden === null || !(await condition.ignores(append, match)))) return match;
           if (!this.#slices.over) continue;
           await this.#slices.next();
           if (pending.answered) return 'answered';

@@ -6,6 +6,8 @@
  */
 import type { AppendCondition } from '../../../domain/append.ts';
 import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
+import { namesFields } from '../../../domain/query/query.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
 
 /** The most hidden streams that one condition remembers. */
 const HIDDEN_MAX = 64;
@@ -39,9 +41,11 @@ interface Postponement {
 
 export class ConditionProgress {
   readonly query: CompiledQuery;
-  /** Streams that are known to be hidden from the caller. Null: all streams count. */
+  /** Streams whose matches are known to be ignored. Null: all streams count. */
   readonly hidden: Set<string> | null;
-  readonly #hides: AppendCondition['hides'];
+  readonly #ignores: AppendCondition['ignores'];
+  /** The items without fields, if the query also has items with fields. */
+  readonly #terms: CompiledQuery | null;
   /** No event between the condition's position and this one (exclusive) matches. */
   checkedEnd: number;
   /** What the last search has found; null if it found nothing. */
@@ -55,10 +59,12 @@ export class ConditionProgress {
   /** Says for people which index would spare the condition its scan. */
   advice: string | undefined;
 
-  constructor({ query, afterPosition, hides }: AppendCondition) {
-    this.#hides = hides;
-    this.hidden = hides === undefined ? null : new Set();
+  constructor({ query, afterPosition, ignores }: AppendCondition) {
+    this.#ignores = ignores;
+    this.hidden = ignores === undefined ? null : new Set();
     this.query = new CompiledQuery(query);
+    const items = this.query.hasFields ? query.items.filter((item) => !namesFields(item)) : [];
+    this.#terms = items.length === 0 ? null : new CompiledQuery({ items });
     this.checkedEnd = afterPosition === null ? 0 : afterPosition + 1;
   }
 
@@ -81,12 +87,15 @@ export class ConditionProgress {
   }
 
   /**
-   * Whether the condition ignores the stream's events. Remembers such streams, so that their newer
-   * events need no further search.
+   * Whether the condition ignores the match at this position. Remembers its stream if that holds
+   * for all its events, so that the newer ones need no further search.
    */
-  async ignores(streamId: string): Promise<boolean> {
+  async ignores(append: StoredAppend, position: number): Promise<boolean> {
+    const { streamId } = append;
     if (this.hidden?.has(streamId) === true) return true;
-    if ((await this.#hides?.(streamId)) !== true) return false;
+    const isByTerms = this.#terms?.test(append.facts(position - append.firstPosition)) ?? !this.query.hasFields;
+    if ((await this.#ignores?.(streamId, !isByTerms)) !== true) return false;
+    if (this.#terms !== null && !append.isSystem) return true;
     if (this.hidden?.size === HIDDEN_MAX) this.hidden.clear();
     this.hidden?.add(streamId);
     return true;

@@ -66,7 +66,7 @@ class Generation {
     if (!isSystemStream(facts.streamId)) this.#ordinary.push(facts);
     addTo(this.#byType, facts.type, facts);
     for (const tag of facts.tags) {
-      this.characters += tag.length;
+      this.characters += tag.length + ENTRY_CHARACTERS;
       addTo(this.#byTag, tag, facts);
     }
     if (terms === null) this.#unexamined.push(facts);
@@ -140,18 +140,25 @@ export class RecentEvents {
   /** Adds the events of the newest decided append. */
   add({ streamId, firstPosition, events }: DecidedAppend): void {
     if (this.#young === null) return;
-    if (this.#young.events >= this.#bounds.events || this.#young.characters >= this.#bounds.characters) {
-      this.#old = this.#young;
-      this.#young = this.#asked ? new Generation(firstPosition) : null;
-      if (this.#young === null) this.#old = null;
-      this.#asked = false;
-      this.#fields.dropUnused();
-    }
     const examines = !this.#fields.isEmpty && !isSystemStream(streamId);
     for (const [ordinal, event] of events.entries()) {
+      const generation = this.#generationFor(firstPosition + ordinal);
+      if (generation === null) return;
       const facts = { position: firstPosition + ordinal, streamId, type: event.type, tags: event.tags, testedBy: 0 };
-      this.#young?.add(facts, examines ? this.#fields.termsOf(event) : NO_TERMS);
+      generation.add(facts, examines ? this.#fields.termsOf(event) : NO_TERMS);
     }
+  }
+
+  /** Returns the generation for the next event. One append can fill several. */
+  #generationFor(position: number): Generation | null {
+    const young = this.#young;
+    if (young === null || (young.events < this.#bounds.events && young.characters < this.#bounds.characters))
+      return young;
+    this.#old = this.#asked ? young : null;
+    this.#young = this.#asked ? new Generation(position) : null;
+    this.#asked = false;
+    this.#fields.dropUnused();
+    return this.#young;
   }
 
   /**

@@ -70,6 +70,19 @@ describe('concurrent loads', () => {
     await second;
   });
 
+  it('of jobs leave the places of applications free', async () => {
+    const { store } = await open();
+    const confirmed = Promise.withResolvers<undefined>();
+    const slow = storeWith(store, { awaitLinearizable: () => confirmed.promise });
+    const pipeline = createPipeline(slow, { read: { readsMax: 2 } });
+    const ofJobs = STREAMS.map((id) => pipeline.forJobs.loadStream(whole(id), signal));
+    const ofApplications = ['s0', 's1'].map((id) => pipeline.loadStream(whole(id), signal));
+    await expect(pipeline.loadStream(whole('s2'), signal)).rejects.toMatchObject({ code: 'OVERLOADED' });
+    confirmed.resolve(undefined);
+    expect(await Promise.all([...ofJobs, ...ofApplications])).toHaveLength(STREAMS.length + 2);
+    await pipeline.stop();
+  });
+
   it('end one by one: at an abort, at the deadline, beyond the limit, and when the server stops', async () => {
     const { store } = await open();
     const clock = new ManualClock();

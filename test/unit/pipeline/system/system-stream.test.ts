@@ -57,7 +57,7 @@ it('reports failed reads, and then passes on each event once and in order', asyn
   await stream.current(signal);
   expect(world.folded).toEqual(['$t1', '$t2', '$t4', '$t5', '$t6']);
   expect(stream.nextRevision).toBe(5);
-  expect(reports.onProblem.mock.calls).toEqual([['cannot follow the stream $group-s: see the log'], [null]]);
+  expect(reports.onProblem.mock.calls).toEqual([['does not serve (a snapshot is arriving)'], [null]]);
 });
 
 it('passes on new events while the store cannot be read', async () => {

@@ -19,7 +19,7 @@ const BY_FIELD: AppendCondition = {
   afterPosition: null,
 };
 const isHidden = (streamId: string): boolean => streamId.startsWith('hidden');
-const WITH_ACL: AppendCondition = { ...BY_TAG, hides: (streamId) => Promise.resolve(isHidden(streamId)) };
+const WITH_ACL: AppendCondition = { ...BY_TAG, ignores: (streamId) => Promise.resolve(isHidden(streamId)) };
 const CHANGES: readonly Change[] = ['delete', 'erase', { custom: 1 }, { $maxCount: 1 }];
 
 let ids = 0;

@@ -19,7 +19,8 @@ import type { CheckedClock } from '../lib/checked-clock.ts';
 import { MemberReports } from './membership/member-report.ts';
 import { ToldVoters } from './rollback-detection/told-voters.ts';
 import { VotePermission } from './rollback-detection/vote-permission.ts';
-import { AppendRoom } from './disk/append-room.ts';
+import { AppendRoom, isFull } from './disk/append-room.ts';
+import { CopySize } from './disk/copy-size.ts';
 import { SlowDisk } from './disk/slow-disk.ts';
 import { Failure } from './driver/failure.ts';
 import type { DriverParts } from './driver/ports.ts';
@@ -78,6 +79,8 @@ export interface MemberParts extends Omit<DriverParts, 'failure' | 'votes' | 'qu
    * take part.
    */
   readonly ownClusterId: string | null;
+  /** See `OpenReplicatedStoreOptions`. */
+  readonly checkNewStore?: (() => Promise<void>) | undefined;
   /** Returns a new, unique id. */
   readonly newClusterId: () => string;
   /** Returns a new, random key of a cluster. */
@@ -110,6 +113,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     beginning,
     driver,
     state,
+    checkNewStore: parts.checkNewStore,
     newClusterId: parts.newClusterId,
     newClusterKey,
     clock,
@@ -123,7 +127,8 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     parts.discard(rejoining, !driver.configuration.confState.learners.includes(driver.id));
     discarded.resolve(undefined);
   };
-  const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses });
+  const copySize = new CopySize(parts);
+  const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses, copySize });
   const rollbackDetector = new RollbackDetector({ ...parts, selfRepair, signal });
   const reportNow = (): void => rollbackDetector.reportNow();
   const progress = new StuckDetector({ ...parts, snapshots, reportNow, changed: () => leadership.changed(), signal });
@@ -133,6 +138,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     ...reportOnData(parts),
     ...reclaiming.ofPass(parts.reclaimer),
     erasureWork: reclaiming.ofErasures(parts.reclaimer),
+    roomForCopy: selfRepair.roomForCopy,
     stuck: progress.stuck,
     clockProblem: clock.problem,
     storageLagMillis: progress.storageLagMillis,
@@ -161,7 +167,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     },
     heal: (id, own): Promise<void> => healing.order(id, own),
   });
-  const healing: Healing = new Healing({ driver, clock, observer, logger, admin, leadership, signal });
+  const healing: Healing = new Healing({ ...parts, admin, leadership, copySize, signal });
   const keyRotation = new KeyRotation({ driver, reports, clock, logger, admin, signal });
   const joins = new JoinRequests({ driver, transport, clock, discovery, admin, signal });
   const selfDescription = new SelfDescription({ discovery, driver, clock, logger, joins, signal });
@@ -171,6 +177,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     snapshots,
     leadership,
     room,
+    copySize,
     fastElection,
     discovery,
     removal,
@@ -222,7 +229,7 @@ function assembleDriver(memberParts: MemberParts) {
   const driver = new RaftDriver(parts);
   const slowDisk = new SlowDisk(clock, logger, settings.tickMillis);
   log.onFlush(slowDisk);
-  const compactor = new LogCompactor({ log, state, settings, failure, driver });
+  const compactor = new LogCompactor({ ...parts, driver });
   const indexBuilder = assembleIndexBuilder(parts);
   const reclaimer = new Reclaimer({
     indexes: indexBuilder,
@@ -233,6 +240,7 @@ function assembleDriver(memberParts: MemberParts) {
     },
     ...settings.reclaim,
     isDiskFull: () => parts.disk.level === 'full',
+    isOtherDiskFull: () => parts.disk.level === 'ample' && parts.reports.some(isFull),
     archivedEnd: async () => {
       const { checkpoint } = await readArchiveCheckpoint(state.reads, driver.configuration.lineage);
       return reclaimableBelow(checkpoint, settings.archiveTarget);

@@ -42,6 +42,11 @@ export type MemberAddresses = Pick<MemberInfo, 'peerAddress' | 'clientAddress'>;
 export interface OpenReplicatedStoreOptions {
   /** Default: `{kind: 'alone'}`. */
   readonly beginning?: Beginning;
+  /**
+   * Asked before the first members, or a request, create a cluster. It rejects with NOT_SERVING if
+   * it cannot decide yet, and with another error if the cluster must not be created.
+   */
+  readonly checkNewStore?: () => Promise<void>;
   /** Default: `node-1`. See MemberInfo. */
   readonly name?: string;
   /** Default: null. See `Identity.owner`. */
@@ -81,10 +86,10 @@ export interface OpenReplicatedStoreOptions {
    */
   readonly healsItself?: boolean;
   /**
-   * Damage that has just ended this member in the same process. Its data is then not opened, and it
-   * begins in quarantine. Default: null.
+   * The damage, or the lack of space, that has just ended this member in the same process. Its data
+   * is then not opened, and it begins in quarantine. Default: null.
    */
-  readonly fatalDamage?: StoreError | null;
+  readonly fatalError?: StoreError | null;
   /** Free disk space below which no events are appended. Default: see `defaultReserve`. */
   readonly diskReserve?: number | null;
   /** Ends the wait for free space of a start on a full disk. Default: it waits without limit. */

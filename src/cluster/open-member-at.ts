@@ -65,7 +65,7 @@ export async function openMemberAt(
         logger,
         idFilterBytes: options.idFilterBytes,
         hasTransport: transport !== null,
-        fatalDamage: options.fatalDamage ?? null,
+        fatalError: options.fatalError ?? null,
       },
     );
     const { state, log, quarantine, ...files } = data;
@@ -95,12 +95,13 @@ export async function openMemberAt(
       transport,
       logger,
       joinCluster: places.joinCluster,
+      checkNewStore: options.checkNewStore,
       newClusterId: places.newClusterId,
       newClusterKey: places.newClusterKey,
       release: places.release,
     });
     opened.splice(0, opened.length, () => member.close());
-    if (quarantine?.kind !== 'unreadable') {
+    if (quarantine?.kind !== 'unreadable' && quarantine?.kind !== 'disk-full') {
       logger.info('store recovered', {
         events: state.appliedEnd,
         appliedIndex: state.appliedIndex,

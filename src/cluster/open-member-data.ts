@@ -1,9 +1,10 @@
 /**
  * Opens the state and the log of a member. When they are damaged, and other members have the data,
  * the member gets empty ones in memory and a reason for quarantine: its process stays up, reports
- * the damage, and can be repaired. The files on disk are left as they are.
+ * the damage, and can be repaired. The files on disk are left as they are. The same holds when the
+ * disk has no space to open them.
  *
- * Invariant: a member without its log never votes and acknowledges nothing (`unreadable`).
+ * Invariant: a member without its log never votes and acknowledges nothing.
  */
 import { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -33,6 +34,8 @@ export interface DataLocations extends LogLocations {
   /** See `Identity.damage`. */
   readonly damage: string | null;
   readonly openState: () => Promise<KeyValue>;
+  /** If set, the disk has no space for a start, and this is the copy of the configuration. */
+  readonly withoutSpace?: Configuration | null;
 }
 
 export interface MemberData {
@@ -52,30 +55,37 @@ export interface OpenDataOptions {
   readonly idFilterBytes: number | undefined;
   /** There is a way to reach other members. */
   readonly hasTransport: boolean;
-  /** Damage that made an earlier attempt in this process fail: the data is not opened again. */
-  readonly fatalDamage: StoreError | null;
+  /** See `OpenReplicatedStoreOptions`. */
+  readonly fatalError: StoreError | null;
 }
 
 const SEGMENT_BYTES = 64 * 1024;
-const PEERS_FILE = 'peers.json';
+export const PEERS_FILE = 'peers.json';
+const NO_SPACE: QuarantineReason = { kind: 'disk-full', finding: 'it waits for free disk space before it starts' };
 
 /**
  * Opens the data, or the substitute for damaged data. Rejects with the error of the damage when
  * there are no other members to copy the data from.
  */
 export async function openMemberData(places: DataLocations, options: OpenDataOptions): Promise<MemberData> {
-  const { damage } = places;
+  const { damage, withoutSpace } = places;
+  if (withoutSpace) return openSubstitute(places, withoutSpace, options, NO_SPACE);
   const known = damage === null ? null : decodeReason(damage);
   try {
-    if (options.fatalDamage !== null) throw options.fatalDamage;
+    if (options.fatalError !== null) throw options.fatalError;
     return { ...(await openAt(places, options)), quarantine: known };
   } catch (error) {
     if (!isDamage(error)) throw error;
-    const configuration = options.hasTransport ? await copyOf(places).read(places.memberId) : null;
-    const others = configuration?.confState.voters.filter((id) => id !== places.memberId) ?? [];
-    if (configuration === null || others.length === 0) throw beyondRepair(places, error, options.hasTransport);
-    return openSubstitute(places, configuration, options, findingOf(error));
+    const configuration = options.hasTransport ? await sharedConfiguration(places) : null;
+    if (configuration === null) throw beyondRepair(places, error, options.hasTransport);
+    return openSubstitute(places, configuration, options, { kind: 'unreadable', finding: findingOf(error) });
   }
+}
+
+/** Returns the copy of the configuration if it has other voters, and otherwise null. */
+export async function sharedConfiguration(places: CopyLocations): Promise<Configuration | null> {
+  const configuration = await copyOf(places).read(places.memberId);
+  return configuration?.confState.voters.some((id) => id !== places.memberId) === true ? configuration : null;
 }
 
 async function openAt(
@@ -102,6 +112,7 @@ async function openAt(
   }
 }
 
+type CopyLocations = Pick<DataLocations, 'fileSystem' | 'path' | 'memberId'>;
 type OpenedData = Omit<MemberData, 'quarantine'>;
 
 /**
@@ -112,7 +123,7 @@ async function openSubstitute(
   places: DataLocations,
   configuration: Configuration,
   options: OpenDataOptions,
-  finding: string,
+  quarantine: QuarantineReason,
 ): Promise<MemberData> {
   const fileSystem = new MemoryFileSystem();
   const [from, to] = [places.fileSystem, fileSystem].map((each) => textFile(each, places.path, PEERS_FILE));
@@ -128,10 +139,10 @@ async function openSubstitute(
     segmentBytes: SEGMENT_BYTES,
     openState: () => Promise.resolve(keyValue),
   };
-  return { ...(await openAt(substitute, options)), quarantine: { kind: 'unreadable', finding } };
+  return { ...(await openAt(substitute, options)), quarantine };
 }
 
-function copyOf({ fileSystem, path }: DataLocations): ConfigurationCopy {
+function copyOf({ fileSystem, path }: CopyLocations): ConfigurationCopy {
   return new ConfigurationCopy(textFile(fileSystem, path, CONFIGURATION_FILE));
 }
 

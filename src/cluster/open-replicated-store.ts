@@ -8,6 +8,7 @@ import type { DataDirectoryPaths } from '../storage/files/directory/create-direc
 import { DataDirectory } from '../storage/files/directory/data-directory.ts';
 import { textFile } from '../storage/files/directory/text-file.ts';
 import { nodeFileSystem } from '../storage/files/node-file-system.ts';
+import { isOutOfSpace } from '../storage/files/out-of-space.ts';
 import { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import { recoverState } from './recover-state.ts';
 import { silentLogger } from '../telemetry/logger.ts';
@@ -16,10 +17,14 @@ import type { OpenDisk } from './disk/open-disk.ts';
 import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';
 import type { OpenReplicatedStoreOptions } from './member-options.ts';
 import { newClusterKey } from './membership/cluster-secrets.ts';
+import { CONFIGURATION_FILE } from './membership/configuration-copy.ts';
+import type { Configuration } from './membership/configuration.ts';
 import { OldData } from './old-data.ts';
 import { openMemberAt, selfOf } from './open-member-at.ts';
 import type { MemberLocations } from './open-member-at.ts';
+import { PEERS_FILE, sharedConfiguration } from './open-member-data.ts';
 import { openReadOnly } from './read-only/open-read-only.ts';
+import type { DiskLevel } from '../ports/member-health.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { decodeRejoining, encodeRejoining, REJOIN_FILE } from './self-repair.ts';
 import type { Rejoining } from './self-repair.ts';
@@ -31,8 +36,8 @@ import type { Rejoining } from './self-repair.ts';
  * STORAGE_CORRUPT when durable data is missing or the log does not match the state, with
  * STORAGE_FORMAT_TOO_NEW, or with STORAGE_IO.
  *
- * On an exhausted disk a sole voter is read-only (see `ReplicatedNode.writable`), and any other
- * member waits for space.
+ * On an exhausted disk a sole voter is read-only, and any other member is quarantined, so that it
+ * can report its disk and be healed. See `ReplicatedNode.writable` for both.
  */
 export async function openReplicatedStore(
   path: string,
@@ -46,24 +51,40 @@ export async function openReplicatedStore(
   });
   let opened: OpenDisk | null = null;
   let oldData: OldData | null = null;
+  let withoutSpace: Configuration | null = null;
   try {
     opened = await openDisk(path, options);
     await directory.checkOwner(owner);
     oldData = await OldData.open({ directory, disk: opened.disk, clock, logger });
-    const readOnly =
-      opened.disk.level === 'exhausted' && !options.fatalDamage ? await openForReads(directory, opened, options) : null;
+    const isExhausted = opened.disk.level === 'exhausted' && !options.fatalError;
+    const readOnly = isExhausted ? await openForReads(directory, opened, options) : null;
     if (readOnly !== null) return readOnly;
-    await waitForSpace(opened.disk, options);
-    await directory.beginStart(owner);
+    withoutSpace = await lacksSpace(directory, isExhausted, options);
+    // A member without its log promises nothing, so no other member records its start.
+    if (withoutSpace === null) await waitForSpace(opened.disk, options).then(() => directory.beginStart(owner));
   } catch (error) {
     await opened?.disk.stop();
     await oldData?.stop();
     await directory.close();
     throw error;
   }
-  const node = await openStarted(directory, opened, oldData, options);
+  const node = await openStarted(directory, { ...opened, withoutSpace }, oldData, options);
   void oldData.removeWhenCaughtUp(node.store);
   return node;
+}
+
+/** Returns the configuration of a member that must wait for space in quarantine, or null. */
+async function lacksSpace(
+  { path, identity: { memberId, damage } }: DataDirectory,
+  isExhausted: boolean,
+  { transport, fatalError }: OpenReplicatedStoreOptions,
+): Promise<Configuration | null> {
+  const hasRunOut = isOutOfSpace(fatalError);
+  // Data that was found unsound may have events that no other member has.
+  const mayHeal = (isExhausted || hasRunOut) && transport && damage === null;
+  const configuration = mayHeal ? await sharedConfiguration({ fileSystem: nodeFileSystem, path, memberId }) : null;
+  if (fatalError && hasRunOut && configuration === null) throw fatalError;
+  return configuration;
 }
 
 function openForReads(
@@ -80,7 +101,7 @@ function openForReads(
 /** Opens the member in a directory whose start has begun. */
 async function openStarted(
   directory: DataDirectory,
-  { disk, engine }: OpenDisk,
+  { disk, engine, withoutSpace }: OpenDisk & Pick<MemberLocations, 'withoutSpace'>,
   oldData: OldData,
   options: OpenReplicatedStoreOptions,
 ): Promise<ReplicatedNode> {
@@ -89,14 +110,15 @@ async function openStarted(
   const { memberId, logId, clusterId, generation, damage } = directory.identity;
   const fields = { path, memberId, clusterId, generation };
   logger.info(directory.fresh ? 'data directory created' : 'data directory opened', fields);
-  const rejoin = textFile(nodeFileSystem, path, REJOIN_FILE);
   let discarded: { readonly rejoining: Rejoining | null; readonly mayKeep: boolean } | null = null;
+  let givingUp: Promise<unknown> = Promise.resolve();
   const places: MemberLocations = {
     fileSystem: nodeFileSystem,
     path,
     disk,
     start: { generation, startId: randomUUID() },
     damage,
+    withoutSpace: withoutSpace ?? null,
     noteDamage: (finding) => directory.noteDamage(finding),
     logPath: directory.logPath,
     logId,
@@ -111,22 +133,36 @@ async function openStarted(
         await oldData.stop();
         if (discarded !== null) {
           if (discarded.mayKeep) await oldData.keep();
-          await rejoin.write(encodeRejoining(discarded.rejoining));
-          await directory.discard();
+          await givingUp;
+          await giveUp(directory, discarded.rejoining, disk.level);
         }
       } finally {
         await directory.close();
       }
     },
     discard: (rejoining, mayKeep) => {
-      discarded = { rejoining, mayKeep };
+      discarded = { rejoining, mayKeep: mayKeep && disk.level === 'ample' };
+      // An engine without space may never close. If this attempt fails, `release` makes another.
+      if (disk.level !== 'ample') givingUp = giveUp(directory, rejoining, disk.level).catch(() => undefined);
     },
     hasOldData: () => oldData.exists,
     newClusterId: randomUUID,
     newClusterKey,
   };
-  const rejoining = clusterId === null ? decodeRejoining(await rejoin.read()) : null;
+  const rejoining =
+    clusterId === null ? decodeRejoining(await textFile(nodeFileSystem, path, REJOIN_FILE).read()) : null;
   return openMemberAt(places, rejoining === null ? options : { ...options, beginning: { kind: 'join', ...rejoining } });
+}
+
+/**
+ * Durably marks the data as discarded. The next start deletes it, and joins as `rejoining` says.
+ */
+async function giveUp(directory: DataDirectory, rejoining: Rejoining | null, level: DiskLevel): Promise<void> {
+  // These two files are of no use any more, and make room for the two that follow.
+  for (const name of level === 'exhausted' ? [PEERS_FILE, CONFIGURATION_FILE] : [])
+    await nodeFileSystem.unlink(`${directory.path}/${name}`);
+  await textFile(nodeFileSystem, directory.path, REJOIN_FILE).write(encodeRejoining(rejoining));
+  await directory.discard();
 }
 
 async function createLog(

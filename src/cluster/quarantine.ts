@@ -2,17 +2,18 @@
  * Quarantine: a member whose data differs from the cluster's must not serve or lead. Its process
  * keeps running, so that it can report the reason and be healed.
  *
- * Invariant: a member never leaves quarantine. A new member with a fresh copy of the data replaces
- * it. Must not know how that happens.
+ * Invariant: a running member never leaves quarantine. A new member with a fresh copy of the data
+ * replaces it. Must not know how that happens.
  */
 import { isStoreError, StoreError } from '../domain/errors.ts';
+import { STUCK_CAUSES } from '../domain/stuck-member.ts';
 import type { QuarantineKind, QuarantineReason } from '../ports/member-health.ts';
 import { isDamage } from '../record/corruption.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
 /** Kinds of members whose log is not the one that the other members know. */
-const WITHOUT_LOG: ReadonlySet<QuarantineKind> = new Set(['set-back', 'diverged-log', 'unreadable']);
+const WITHOUT_LOG: ReadonlySet<QuarantineKind> = new Set(['set-back', 'diverged-log', 'unreadable', 'disk-full']);
 
 /**
  * Kinds that are always recorded, because the next start may not detect them again: the other
@@ -112,7 +113,8 @@ export class Quarantine {
     const { observer, logger } = this.#parts;
     this.#reason = reason;
     observer.quarantined(reason.kind);
-    logger.error('this member is quarantined: it does not serve or lead', { ...reason, advice: ADVICE });
+    const advice = reason.kind === 'disk-full' ? STUCK_CAUSES.disk : ADVICE;
+    logger.error('this member is quarantined: it does not serve or lead', { ...reason, advice });
     if (isLasting(reason.kind)) this.#note(reason);
     for (const listener of this.#listeners) listener();
   }

@@ -74,6 +74,10 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     return this.#parts.discarded.promise;
   }
 
+  get writable(): Promise<void> | undefined {
+    return this.#parts.copySize.writable?.promise;
+  }
+
   get overrun(): Overrun | null {
     return this.#parts.reclaimer.overrun;
   }
@@ -161,6 +165,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
       leadership.changed();
     }
     room.leaveFullDisk();
+    this.#parts.copySize.look();
   }
 
   async #begin(): Promise<void> {

@@ -13,13 +13,13 @@ import type { StuckCause } from '../domain/stuck-member.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { SEEDING, STUCK_CAUSES } from '../domain/stuck-member.ts';
 import { assert } from '../lib/assert.ts';
+import { doubtMicros } from '../lib/checked-clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { waitAtMost, withAnySignal, withDeadline } from '../lib/flow/deadline.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import { PendingWork } from '../lib/flow/pending-work.ts';
 import type { AppliedListener } from '../ports/store-reads.ts';
 import type { EventState } from '../storage/state/event-state.ts';
-import { isDamage } from '../record/corruption.ts';
 import type { EncodedGroup } from '../record/group.ts';
 import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import type { Reclaimer } from '../storage/reclaim/reclaimer.ts';
@@ -165,7 +165,7 @@ export class ReplicatedStore extends StateReads implements Store {
     return this.#decides(epoch) ? 'committed' : 'lost-race';
   }
 
-  refuseAppend(bytes: number, kind: 'events' | 'maintenance'): StoreError<'DISK_FULL'> | null {
+  refuseAppend(bytes: number, kind: 'events' | 'maintenance'): StoreError | null {
     return this.#parts.room.refuse(bytes, kind);
   }
 
@@ -261,6 +261,7 @@ export class ReplicatedStore extends StateReads implements Store {
       ...(await this.#measureState()),
       ...this.#parts.reclaimer.gauges(),
       ['event_time_ahead_seconds', this.#eventTimeAhead()],
+      ['clock_doubt_seconds', doubtMicros(this.#parts.clock) / 1_000_000],
       ['log_bytes', log.bytes],
       ['log_segments', log.segments],
       ['log_queued_bytes', log.queuedBytes],
@@ -316,8 +317,8 @@ export class ReplicatedStore extends StateReads implements Store {
       error instanceof StoreError
         ? (error as StoreError)
         : new StoreError('STORAGE_IO', `the store failed: ${cause}`, details, { cause: error });
-    // A damaged member answers until it has restarted in quarantine, so it sends its callers away.
-    if (isDamage(error) && !this.#driver.isOnlyVoter) this.#failure = notServing(`the store failed: ${cause}`);
+    // A member answers until it has stopped, so it sends its callers to the others.
+    if (!this.#driver.isOnlyVoter) this.#failure = notServing('the store failed');
     this.#driver.applier.fail(this.#failure);
     this.#closed.abort(this.#failure);
     this.#rejectFailed(error);

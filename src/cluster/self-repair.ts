@@ -1,7 +1,7 @@
 /**
- * The part of a quarantined member in its own repair: whether it asks to join again (`--heal
- * rejoin`), and giving up its data once the leader permits it. The leader's part is
- * membership/healing.ts.
+ * The part of a member in its own repair: whether it asks to join again, in quarantine (`--heal
+ * rejoin`) or for lack of space, and giving up its data once the leader permits it. The leader's
+ * part is membership/healing.ts.
  *
  * Invariant: data is never discarded without an invitation, nor by itself when it may contain
  * acknowledged events that the other members lack (`diverged-log`).
@@ -9,6 +9,7 @@
 import * as z from 'zod';
 import { decodeChecked, encodeChecked } from '../lib/text/checked-json.ts';
 import type { Logger } from '../telemetry/logger.ts';
+import type { CopySize } from './disk/copy-size.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
 import type { Quarantine } from './quarantine.ts';
 
@@ -39,6 +40,7 @@ export interface SelfRepairParts {
   readonly healsItself: boolean;
   readonly quarantine: Quarantine;
   readonly driver: RaftDriver;
+  readonly copySize: Pick<CopySize, 'room'>;
   /** Peer addresses that this member was started with. */
   readonly addresses: readonly string[];
   /** Stops the member and discards its data. */
@@ -54,11 +56,23 @@ export class SelfRepair {
     this.#parts = parts;
   }
 
-  /** Whether this member asks the leader for an invitation. */
+  /** Whether this member asks the leader for an invitation, because it is quarantined. */
   get isWanted(): boolean {
-    const { healsItself, quarantine, driver } = this.#parts;
-    const kind = quarantine.reason?.kind;
-    return healsItself && !this.#isOver && kind !== undefined && kind !== 'diverged-log' && !driver.leading;
+    return this.#parts.healsItself && this.#isUnsound && this.#mayAsk;
+  }
+
+  /** See `MemberReport.roomForCopy`. Unsound data is left to `--heal`. */
+  get roomForCopy(): number | undefined {
+    return this.#mayAsk && !this.#isUnsound ? this.#parts.copySize.room : undefined;
+  }
+
+  get #isUnsound(): boolean {
+    return (this.#parts.quarantine.reason?.kind ?? 'disk-full') !== 'disk-full';
+  }
+
+  get #mayAsk(): boolean {
+    const { quarantine, driver } = this.#parts;
+    return !this.#isOver && quarantine.reason?.kind !== 'diverged-log' && !driver.leading;
   }
 
   /**
@@ -69,12 +83,12 @@ export class SelfRepair {
     if (token === null || this.#isOver) return;
     const { quarantine, driver, addresses, discard, logger } = this.#parts;
     const mayObey = quarantine.reason !== null && !(driver.leading && quarantine.hasSoundLog);
-    if (!(asked ? this.isWanted : mayObey)) return;
+    if (!(asked ? this.isWanted || this.roomForCopy !== undefined : mayObey)) return;
     const others = driver.configuration.members.filter(({ id }) => id !== driver.id);
     const known = new Set([...others.map(({ peerAddress }) => peerAddress), ...addresses]);
     this.#isOver = true;
     logger.warn('this member gives up its data and joins again with a copy from the others', {
-      ...quarantine.reason,
+      ...(quarantine.reason ?? { finding: 'its disk is full' }),
       memberId: driver.id,
     });
     discard({ addresses: [...known], token });

@@ -238,13 +238,20 @@ export class StuckDetector {
 
   get #cause(): StuckCause {
     const { driver, disk } = this.#parts;
+    const cause = this.#slowPart;
+    // Without space, entries are dropped, and the engine stalls because it cannot compact.
+    const isOfDisk = cause === 'leader' ? disk.level === 'exhausted' && driver.leaderId !== 0 : disk.level !== 'ample';
+    return isOfDisk ? 'disk' : cause;
+  }
+
+  get #slowPart(): StuckCause {
+    const { driver } = this.#parts;
     if (driver.leaderId === 0 && this.#storageLagMillis <= this.#limitMillis) return 'leader';
     if (driver.diskStalled) return 'log';
     if (this.#stalledMillis > driver.electionMillis) return 'state';
     if (driver.leaderId === 0 || this.#isUnanswered) return 'leader';
-    if (disk.level === 'exhausted') return 'log';
     // The cause stays as it is, because a slow disk cannot be recognized between two operations.
-    if (this.#stuck !== null && this.#stuck !== 'leader' && this.#stuck !== SEEDING) return this.#stuck;
+    if (this.#stuck !== null && !['leader', 'disk', SEEDING].includes(this.#stuck)) return this.#stuck;
     return (this.#probe?.storageMillis ?? 0) > driver.electionMillis ? 'state' : 'behind';
   }
 

@@ -9,7 +9,7 @@
  */
 import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import type { StoreError } from '../../domain/errors.ts';
-import { diskFull } from '../../domain/errors.ts';
+import { diskFull, notServing } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { DiskLevel, DiskReport } from '../../ports/member-health.ts';
 import type { ConfState } from '../../raft/messages.ts';
@@ -55,31 +55,35 @@ export class AppendRoom {
    * Why this leader must not append `bytes` now; null: it may. A full leader still appends while a
    * majority has room, because one of those members is about to take over.
    */
-  refuse(bytes: number, kind: AppendKind): StoreError<'DISK_FULL'> | null {
+  refuse(bytes: number, kind: AppendKind): StoreError | null {
     const { driver, disk, reports } = this.#parts;
     const own = disk.report;
     if (disk.level !== 'ample' || reports.some(isFull)) {
-      if (own?.level === 'exhausted') return this.#refusal({ id: driver.id, disk: own });
       const full = this.#withoutMajority(kind === 'events' ? ['ample'] : ['ample', 'full']);
       if (full !== null) return this.#refusal(full);
     }
-    if (own === null || kind === 'maintenance') return null;
+    if (own === null) return null;
     // A large append must leave half of the reserve.
     const neededBytes = own.reserveBytes / 2 + bytes * WRITE_AMPLIFICATION;
-    return own.freeBytes < neededBytes ? this.#refusal({ id: driver.id, disk: own }, neededBytes) : null;
+    if (own.level !== 'exhausted' && (kind === 'maintenance' || own.freeBytes >= neededBytes)) return null;
+    // Clients repeat an append after this error, but not after DISK_FULL.
+    if (this.#shouldLeave) return notServing('the disk of the leader is full, so another member is about to lead');
+    return this.#refusal({ id: driver.id, disk: own }, neededBytes);
   }
 
-  /**
-   * Transfers leadership away when this member leads with a full disk although a majority has room.
-   * Call it after each measurement.
-   */
+  /** Transfers leadership away if a majority has more room. Call it after each measurement. */
   leaveFullDisk(): void {
-    const { disk, driver, clock } = this.#parts;
+    const { driver, clock } = this.#parts;
     const now = clock.monotonicMillis();
-    if (disk.level === 'ample' || !driver.leading || now < this.#transferAt) return;
-    if (this.#withoutMajority(['ample']) !== null) return;
-    this.#transferAt = now + TRANSFER_MILLIS;
+    if (!driver.leading || now < this.#transferAt || !this.#shouldLeave) return;
+    // A leader that refuses all events loses nothing by another attempt.
+    this.#transferAt = now + (this.refuse(0, 'events') === null ? TRANSFER_MILLIS : driver.electionMillis);
     driver.transferLeadershipAway();
+  }
+
+  get #shouldLeave(): boolean {
+    const { level } = this.#parts.disk;
+    return level !== 'ample' && this.#withoutMajority(level === 'full' ? ['ample'] : ['ample', 'full']) === null;
   }
 
   /**
@@ -104,7 +108,8 @@ export class AppendRoom {
   #refusal({ id, disk }: FullMember, neededBytes = disk.reserveBytes * ROOM_AGAIN): StoreError<'DISK_FULL'> {
     const { members } = this.#parts.driver.configuration;
     const member = members.find((one) => one.id === id)?.name ?? String(id);
-    return diskFull({ member, path: disk.path, freeBytes: disk.freeBytes, neededBytes });
+    const takesDeletions = this.#withoutMajority(['ample', 'full']) === null;
+    return diskFull({ member, path: disk.path, freeBytes: disk.freeBytes, neededBytes }, takesDeletions);
   }
 }
 
@@ -112,6 +117,7 @@ function votersOf({ voters, votersOutgoing }: ConfState): readonly number[] {
   return [...new Set([...voters, ...votersOutgoing])];
 }
 
-function isFull({ disk }: MemberReport): boolean {
+/** Returns whether the member reports that it uses its reserve. */
+export function isFull({ disk }: MemberReport): boolean {
   return disk !== null && disk.level !== 'ample';
 }

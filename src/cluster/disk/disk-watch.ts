@@ -10,6 +10,7 @@ import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import { delay } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import type { DiskLevel, DiskReport } from '../../ports/member-health.ts';
+import { dataBytesIn } from '../../storage/files/directory/discarded-data.ts';
 import type { ReserveFile } from '../../storage/files/directory/reserve-file.ts';
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -75,6 +76,10 @@ export class DiskWatch implements MemberDisk {
 
   onMeasured(listener: (isChanged: boolean) => void): void {
     this.#listeners.push(listener);
+  }
+
+  dataBytes(): Promise<number> {
+    return dataBytesIn(this.#parts.path);
   }
 
   written(appendedBytes: number): void {

@@ -17,6 +17,8 @@ export interface MemberDisk {
    * start. The space is then measured in time.
    */
   written(appendedBytes: number): void;
+  /** Resolves with the size of the member's log and state. Rejects with STORAGE_IO. */
+  dataBytes(): Promise<number>;
   /** Ends the measurements. Resolves when none is under way. */
   stop(): Promise<void>;
 }
@@ -27,5 +29,6 @@ export const ENDLESS_DISK: MemberDisk = {
   report: null,
   onMeasured: () => undefined,
   written: () => undefined,
+  dataBytes: () => Promise.resolve(0),
   stop: () => Promise.resolve(),
 };

@@ -35,7 +35,7 @@ export type Configure = (entry: Entry) => Uint8Array;
 /** Gathering stops once the backlog reaches this size. */
 const GATHERED_BYTES_MAX = 256 * 1024;
 /** Limits of one batch. A batch has at least one entry, whatever its size. */
-const BATCH_BYTES_MAX = 4 * 1024 * 1024;
+const BATCH_BYTES_MAX = 1024 * 1024;
 const BATCH_ENTRIES_MAX = 1024;
 /**
  * Turns of the event loop in which answers leave: HTTP/2 sends a response at the end of the turn,

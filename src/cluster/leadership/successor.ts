@@ -45,7 +45,7 @@ export function betterConnected(
 function penaltyOf(report: MemberReport | null, own: MemberReport, electionMillis: number): number {
   if (report === null) return 0;
   if (report.stuck !== null) return 5;
-  if (report.priority === LOWEST_PRIORITY) return 4;
+  if (report.priority === LOWEST_PRIORITY || report.disk?.level === 'exhausted') return 4;
   if ((report.disk?.level ?? 'ample') !== 'ample') return 3;
   if (report.storageLagMillis > electionMillis / 2) return 2;
   return report.featureLevel < own.featureLevel ? 1 : 0;

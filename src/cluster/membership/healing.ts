@@ -1,7 +1,7 @@
 /**
  * Lets quarantined members that were started with `--heal rejoin` give up their data and join again
- * by themselves, and makes others do so when an administrator orders it. Runs on every member; only
- * the leader acts.
+ * by themselves, and makes others do so when an administrator orders it. A member without disk
+ * space may do so too, once a new copy would fit. Runs on every member; only the leader acts.
  *
  * The leader answers such a member with an invitation that names it. The member discards its data
  * and joins with the invitation, as a new learner. Once the learner has caught up, the leader gives
@@ -18,15 +18,19 @@ import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
 import { keepTrying } from '../../telemetry/keep-trying.ts';
+import type { CopySize } from '../disk/copy-size.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Leadership } from '../leadership/leadership.ts';
 import type { Invitation } from './cluster-secrets.ts';
+import type { MemberReports } from './member-report.ts';
 import type { RaftAdmin } from './raft-admin.ts';
 
 export interface HealingParts {
   readonly driver: RaftDriver;
   readonly admin: RaftAdmin & ClusterAdmin;
   readonly leadership: Pick<Leadership, 'assertLeading'>;
+  readonly reports: MemberReports;
+  readonly copySize: Pick<CopySize, 'dataBytes'>;
   readonly clock: Clock;
   readonly observer: ClusterObserver;
   readonly logger: Logger;
@@ -43,23 +47,26 @@ const PAUSE_MILLIS = 1000;
 
 /**
  * Why member `id` must not give up its data now. Null: it may. `status` is the leader's, `now` is
- * in microseconds.
+ * in microseconds. A healthy voter counts only if its log has reached `neededIndex`.
  */
 export function refusalToHeal(
   { members, changing }: Pick<ClusterStatus, 'members' | 'changing'>,
   invitations: readonly Invitation[],
   id: number,
   now: number,
+  neededIndex = 0,
 ): string | null {
   // An administrator has removed it: it must not rejoin by itself.
   if (!members.some((one) => one.id === id)) return 'it was removed from the cluster';
+  // A member whose disk got space before it used its invitation is healthy again.
+  const isUnhealed = (other: number | undefined): boolean => members.some((one) => one.id === other && !one.healthy);
   const other = invitations.find(
-    ({ replaces, expiresAt }) => replaces !== id && expiresAt > now && members.some((one) => one.id === replaces),
+    ({ replaces, expiresAt }) => replaces !== id && expiresAt > now && isUnhealed(replaces),
   );
   if (other !== undefined) return `member ${other.replaces ?? 0} is being healed`;
   if (changing) return 'a membership change is in progress';
   const voters = members.filter(({ role }) => role !== 'learner');
-  const healthy = voters.filter((one) => one.id !== id && one.healthy === true).length;
+  const healthy = voters.filter((one) => one.id !== id && one.healthy && (one.matchIndex ?? 0) >= neededIndex).length;
   if (healthy > voters.length / 2) return null;
   return `only ${healthy} of ${voters.length} voters are healthy without it`;
 }
@@ -114,19 +121,23 @@ export class Healing {
    * it may not rejoin, or the invitation is not committed yet; the member asks again.
    */
   tokenFor(id: number, asks: boolean): string | null {
-    const { driver, admin, clock, logger } = this.#parts;
-    if (!asks && ![...this.#orders].some((order) => order.id === id)) return null;
+    const { driver, admin, clock, reports, logger } = this.#parts;
+    const isOrdered = [...this.#orders].some((order) => order.id === id);
+    const room = asks || isOrdered ? undefined : reports.of(id)?.roomForCopy;
+    if (!asks && !isOrdered && room === undefined) return null;
     if (!admin.leader().self || this.#inviting) return null;
     const { invitations } = driver.configuration.secrets;
     const now = clock.nowMicros();
     const isOpen = invitations.some((one) => one.replaces === id && one.usedBy === null && one.expiresAt > now);
     const token = this.#tokens.get(id);
-    if (token !== undefined && isOpen) return token;
-    const refusal = refusalToHeal(admin.status(), invitations, id, now);
+    const refusal =
+      this.#refusalOfCopy(id, room) ??
+      (isOpen && token !== undefined ? null : refusalToHeal(admin.status(), invitations, id, now));
+    if (refusal === null && token !== undefined && isOpen) return token;
     if (refusal === null) void this.#invite(id);
     else if (this.#logged !== `${id} ${refusal}`) {
       this.#logged = `${id} ${refusal}`;
-      logger.info('a quarantined member keeps its data for now', { memberId: id, reason: refusal });
+      logger.info('a member that needs a new copy keeps its data for now', { memberId: id, reason: refusal });
     }
     return null;
   }
@@ -136,6 +147,16 @@ export class Healing {
     if (!this.#completing && this.#unfinished().length > 0) void this.#complete();
   }
 
+  /** Returns why a member with `room` for a new copy must keep its sound data now, or null. */
+  #refusalOfCopy(id: number, room: number | undefined): string | null {
+    const { driver, admin, clock, copySize } = this.#parts;
+    if (room === undefined) return null;
+    if ((copySize.dataBytes ?? Infinity) > room)
+      return 'its disk is too small for the data; delete more, or enlarge it';
+    const { invitations } = driver.configuration.secrets;
+    return refusalToHeal(admin.status(), invitations, id, clock.nowMicros(), driver.commitIndex);
+  }
+
   async #invite(id: number): Promise<void> {
     const { admin, observer, logger, signal } = this.#parts;
     this.#inviting = true;
@@ -143,9 +164,9 @@ export class Healing {
       const { token } = await admin.invite(VALID_MILLIS, signal, id);
       this.#tokens.set(id, token);
       observer.healed('permitted');
-      logger.info('a quarantined member may give up its data and join again', { memberId: id });
+      logger.info('a member may give up its data and join again', { memberId: id });
     } catch (error) {
-      if (!signal.aborted) logger.info('no invitation for a quarantined member yet', { memberId: id, error });
+      if (!signal.aborted) logger.info('no invitation for a member that needs a new copy yet', { memberId: id, error });
     } finally {
       this.#inviting = false;
     }

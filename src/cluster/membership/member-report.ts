@@ -68,6 +68,11 @@ export const MEMBER_REPORT = {
     .object({ received: z.int().nonnegative(), total: z.int().nonnegative(), secondsLeft: SECONDS_LEFT })
     .nullable()
     .default(null),
+  /**
+   * The member has used up its reserve, and asks for a new copy of the data if that takes at most
+   * this many bytes. It is not `asksToRejoin`, which a leader may grant without this check.
+   */
+  roomForCopy: z.number().optional(),
   /** See `DiskReport`. Null: the member does not know. */
   disk: z
     .object({

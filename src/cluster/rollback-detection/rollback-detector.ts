@@ -180,7 +180,7 @@ export class RollbackDetector {
         this.#histories.answered(id, own, answer);
         this.#take(id, answer);
         this.#review.answered(id, answer);
-        this.#parts.selfRepair.invited(answer.invitation, own.asksToRejoin);
+        this.#parts.selfRepair.invited(answer.invitation, own.asksToRejoin || own.roomForCopy !== undefined);
       }
       this.#decide();
       // A member that answered before this start was recognised has not remembered it yet.

@@ -148,9 +148,12 @@ export class IncomingSnapshots implements SnapshotTarget {
     return receiver;
   }
 
-  /** The leader tries again later, and the transfer then resumes where it has ended. */
+  /**
+   * A snapshot may use the reserve, as entries do, because it may bring the deletions that free the
+   * disk. The leader tries again later, and the transfer then resumes where it has ended.
+   */
   #assertRoom(): void {
-    if (this.#parts.disk.level !== 'ample') throw notServing('the disk of this member is full');
+    if (this.#parts.disk.level === 'exhausted') throw notServing('the disk of this member is full');
   }
 
   #assertCurrent(receiver: SnapshotReceiver): void {

@@ -3,12 +3,16 @@
  * what the state contains, except for a tail that slow followers may still need. So a restart reads
  * a bounded log, however many events are stored. One cut at a time, concurrently with appends.
  */
+import { delay } from '../../lib/clock.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { ProgressState } from '../../raft/status.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
 import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
 import type { Failure } from '../driver/failure.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { DriverSettings } from '../driver/settings.ts';
 import { memberIds } from '../membership/configuration.ts';
+import type { MemberReports } from '../membership/member-report.ts';
 
 /** The last index of the log at the time when `bytes` bytes had been appended. */
 interface Sample {
@@ -17,6 +21,8 @@ interface Sample {
 }
 
 const SAMPLE_BYTES = 1024 * 1024;
+/** A snapshot that takes longer is followed by a smaller one, which has only the newer records. */
+export const FOLLOWER_MILLIS = 30_000;
 
 export interface LogCompactorParts {
   readonly log: RaftLogStore;
@@ -24,6 +30,8 @@ export interface LogCompactorParts {
   readonly settings: DriverSettings;
   readonly driver: RaftDriver;
   readonly failure: Failure;
+  readonly reports: MemberReports;
+  readonly clock: Clock;
 }
 
 export class LogCompactor {
@@ -88,11 +96,12 @@ export class LogCompactor {
   }
 
   /**
-   * Removes the entries that the log has now from its files, once they are applied. Followers that
-   * still need them get a snapshot.
+   * Removes the entries that the log has now from its files, once they are applied. A follower that
+   * still needs them gets some time. Otherwise each of its snapshots would be outdated by the next
+   * erasure, and it would never catch up.
    */
   async forget(signal: AbortSignal): Promise<void> {
-    const { log, state, driver } = this.#parts;
+    const { log, state, driver, clock, settings } = this.#parts;
     const last = log.lastIndex();
     log.roll();
     // A new leader may replace uncommitted entries with fewer ones, so the end may move back.
@@ -100,6 +109,9 @@ export class LogCompactor {
       await driver.applier.waitForIndex(state.appliedIndex + 1, signal);
     }
     const index = Math.min(last, state.appliedIndex);
+    const late = clock.monotonicMillis() + FOLLOWER_MILLIS;
+    while (driver.leading && this.#isNeeded(index) && clock.monotonicMillis() < late)
+      await delay(clock, settings.tickMillis, signal);
     if (index > state.durableIndex) await state.flush();
     await log.compact(index);
   }
@@ -108,6 +120,20 @@ export class LogCompactor {
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#running;
+  }
+
+  /**
+   * Whether a working follower lacks this entry, and can still get all that it lacks from the log.
+   */
+  #isNeeded(index: number): boolean {
+    const { driver, log, reports } = this.#parts;
+    const { progress } = driver.status();
+    return progress.some(({ id, match, next, pendingSnapshot, state }) => {
+      const { quarantine = null, disk } = reports.of(id) ?? {};
+      const isWorking = driver.isActive(id, progress) && quarantine === null && disk?.level !== 'exhausted';
+      const has = Math.max(match, pendingSnapshot, state === ProgressState.Probe ? next - 1 : 0);
+      return isWorking && id !== driver.id && match < index && has + 1 >= log.firstIndex();
+    });
   }
 
   /** The first entry that followers may still need. */

@@ -42,8 +42,9 @@ export async function sendSnapshot(
   if (transport === null || message.snapshot === null) return 'failed';
   const { nextPosition } = decodeSnapshotFacts(message.snapshot.data);
   const { disk, storageLagMillis = 0 } = reports.of(message.to) ?? {};
-  if ((disk?.level ?? 'ample') !== 'ample' || storageLagMillis > HUNG_DISK_MILLIS) {
-    await delay(clock, DISK_RETRY_MILLIS, signal).catch(() => undefined);
+  const pause = (): Promise<void> => delay(clock, DISK_RETRY_MILLIS, signal).catch(() => undefined);
+  if (disk?.level === 'exhausted' || storageLagMillis > HUNG_DISK_MILLIS) {
+    await pause();
     return 'failed';
   }
   try {
@@ -60,6 +61,7 @@ export async function sendSnapshot(
     observer.snapshotTransferred('sent', 'failed', nextPosition);
     const reason = errorMessage(error);
     logger.warn('sending a snapshot failed; it will be sent again', { to: message.to, reason });
+    if (disk?.level === 'full') await pause();
     return 'failed';
   }
 }

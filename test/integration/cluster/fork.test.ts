@@ -175,7 +175,8 @@ describe('a fork', () => {
     // A copy that was interrupted has no identity.
     cpSync(`${root}/old/log`, `${into}/log`, { recursive: true });
     const fork = await forkCopies(copies, into, options);
-    expect(fork?.events).toBe(3);
+    // The writer's event is years old, so the pipeline has also marked a doubt about the time.
+    expect(fork?.events).toBe(4);
     expect(await Promise.all(copies.map(summariseDirectory))).toEqual(before);
     expect(await forkCopies(copies, into, options)).toBeNull();
     const forked = await openReplicatedStore(into, { segmentBytes: SEGMENT_BYTES, owner: 'staging' });

@@ -102,7 +102,9 @@ describe('a member whose release is too old', () => {
     await goBackWithC();
     await cluster.append(3, 's', ['c']);
     const { members } = (await cluster.leader(['c'])).node.admin.status();
-    expect(members.find(({ name }) => name === 'c')).toMatchObject({ cannotRun: [expect.any(String)] });
+    expect(members.find(({ name }) => name === 'c')).toMatchObject({
+      cannotRun: [expect.any(String), 'complete erasures'],
+    });
     expect(cluster.member('c').node.store.appliedEnd).toBeLessThanOrEqual(1);
     await update('c');
     await cluster.level(3);

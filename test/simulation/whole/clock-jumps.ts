@@ -3,7 +3,7 @@
  * when they end.
  *
  * Invariant: no event gets a time in the future, unless that machine has led without having heard
- * from a majority of the voters. Nobody can tell then which clock is wrong.
+ * from another voter. Nobody can tell then that its clock is wrong.
  */
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import { ensure } from '../virtual/violation.ts';
@@ -64,6 +64,6 @@ export class ClockJumps {
     const process = machine?.process;
     if (machine === undefined || machine.jumpMicros <= 0 || process?.node == null || !machine.leads) return false;
     const voters = process.node.admin.status().members.filter(({ role, outgoing }) => role !== 'learner' && !outgoing);
-    return voters.filter(({ id }) => process.transport.answered.has(id)).length <= voters.length / 2;
+    return !voters.some(({ id }) => process.transport.answered.has(id));
   }
 }

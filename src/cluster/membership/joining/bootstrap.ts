@@ -8,7 +8,7 @@
  * they have never voted. A caller that sends a `bootstrap` request must ask only one member, and
  * record which one before it asks.
  */
-import { inOtherCluster, membershipRefused, StoreError } from '../../../domain/errors.ts';
+import { inOtherCluster, isStoreError, membershipRefused, StoreError } from '../../../domain/errors.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
@@ -33,6 +33,8 @@ export interface BootstrapParts {
   readonly driver: RaftDriver;
   readonly leadership: Leadership;
   readonly state: EventState;
+  /** See `OpenReplicatedStoreOptions`. */
+  readonly checkNewStore?: (() => Promise<void>) | undefined;
   /** Returns an id that no cluster has. */
   readonly newClusterId: () => string;
   /** Returns a key that no cluster has. */
@@ -78,8 +80,14 @@ export class Bootstrap {
   }
 
   async #createOnce(clusterId: string, memberId: number): Promise<void> {
-    const { self, beginning, driver, newClusterId } = this.#parts;
+    const { self, beginning, driver, checkNewStore, newClusterId } = this.#parts;
     if (memberId !== self.id) throw membershipRefused(`this is member ${self.id}, not ${memberId}`);
+    const isNew = driver.configuration.clusterId === null && this.#demanded === null && beginning.kind === 'wait';
+    if (isNew && checkNewStore !== undefined) {
+      await checkNewStore().catch((error: unknown) => {
+        throw isStoreError(error) ? membershipRefused(error.message) : error;
+      });
+    }
     const own = driver.configuration.clusterId ?? this.#demanded?.clusterId ?? null;
     if (own !== null && own !== clusterId) throw inOtherCluster('this member', own);
     if (own === null) {

@@ -7,6 +7,7 @@
  * same list. A member that lost its disk has a new id, which is in no configuration: it finds a
  * cluster that does not know it, and waits to be added. Must not know Raft.
  */
+import { isStoreError } from '../../../domain/errors.ts';
 import { FEATURE_LEVEL_MIN, memberTooOld } from '../../../domain/feature-level.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
@@ -24,6 +25,8 @@ export interface FindClusterParts {
   readonly beginning: Beginning;
   readonly discovery: Pick<Discovery, 'own'>;
   readonly bootstrap: Pick<Bootstrap, 'create'>;
+  /** See `OpenReplicatedStoreOptions`. */
+  readonly checkNewStore?: (() => Promise<void>) | undefined;
   readonly newClusterId: () => string;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -73,8 +76,19 @@ class Search {
       (answer, i) => answer !== null && this.#isReady(answer, others[i]?.name ?? '', others[i]?.address ?? ''),
     );
     const isFirst = initialMembers[0] === self.name;
-    if (!isFirst || !this.isOpen || ready.length < others.length) return;
+    if (!isFirst || ready.length < others.length || !(await this.#mayCreate())) return;
     await bootstrap.create(newClusterId(), [self, ...ready.flatMap((answer) => answer?.member ?? [])]);
+  }
+
+  async #mayCreate(): Promise<boolean> {
+    try {
+      if (this.isOpen) await this.#parts.checkNewStore?.();
+      return this.isOpen;
+    } catch (error) {
+      if (!isStoreError(error) || !error.is('NOT_SERVING')) throw error;
+      this.#logOnce('warn', 'the cluster cannot be created yet', { reason: error.message });
+      return false;
+    }
   }
 
   /**

@@ -8,6 +8,7 @@
 import { inOtherCluster, membershipRefused } from '../../../domain/errors.ts';
 import { FEATURE_LEVEL_MIN, memberTooOld } from '../../../domain/feature-level.ts';
 import type { ServerClock } from '../../../lib/checked-clock.ts';
+import { doubtMicros, latestMicros } from '../../../lib/checked-clock.ts';
 import { ConfChangeType } from '../../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../../rollback-detection/peer-records.ts';
 import type { InvitationToken, MemberInfo } from '../../../ports/cluster-admin.ts';
@@ -49,9 +50,10 @@ export class Joining {
     while (changes.isBusy) await leadership.until(() => (changes.isBusy ? null : true), signal);
     leadership.assertLeading();
     const { id, configuration } = this.#parts.driver;
-    const now = this.#parts.clock.nowMicros();
-    // Expired invitations are deleted by the time before a recent jump ahead.
-    const jump = Math.max(0, this.#parts.clock.openJump?.micros ?? 0);
+    const { clock } = this.#parts;
+    const now = latestMicros(clock);
+    // Expired invitations are deleted by the earliest time that may be right.
+    const jump = Math.max(doubtMicros(clock), clock.openJump?.micros ?? 0);
     const invitation = invite(configuration.secrets, jump + validMillis * 1000, now - jump, replaces);
     if (invitation === null)
       throw membershipRefused(`${INVITATIONS_MAX} invitations are open, the most allowed: wait until one expires`);
@@ -138,7 +140,7 @@ export class Joining {
   /** The invitations after this one is used. Throws MEMBERSHIP_REFUSED. */
   #useInvitation({ member }: Introduction, token: string): readonly Invitation[] {
     const { secrets } = this.#parts.driver.configuration;
-    const used = useInvitation(secrets, token, member.id, this.#parts.clock.nowMicros());
+    const used = useInvitation(secrets, token, member.id, latestMicros(this.#parts.clock));
     if ('invitations' in used) return used.invitations;
     throw membershipRefused(`${member.name} was not added: ${used.refused} (graveyar cluster invite)`);
   }

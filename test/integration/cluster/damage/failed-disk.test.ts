@@ -1,5 +1,6 @@
-// One node whose disk fails at any operation.
-import { describe, expect, it } from 'vitest';
+// A node whose disk fails at any operation.
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { MemoryCluster } from '../../../support/cluster/memory-cluster.ts';
 import { MemoryDisk } from '../../../support/disk/memory-disk.ts';
 import { Writer, codeOf, contents } from '../../../support/store/group-writer.ts';
 
@@ -51,5 +52,19 @@ describe('a failed disk', () => {
       expect((await contents(again)).length).toBeGreaterThanOrEqual(answered);
       await again.close();
     }
+  });
+
+  it('makes a member send its callers to the others', async () => {
+    const cluster = await MemoryCluster.start(['a', 'b', 'c']);
+    onTestFinished(() => cluster.stop());
+    await cluster.append(1);
+    await cluster.level(1);
+    const { disk, node } = cluster.member((await cluster.leader()) === cluster.member('c') ? 'b' : 'c');
+    const waiting = codeOf(node.store.waitForApplied(1000, SIGNAL));
+    disk.fileSystem.failAt(disk.fileSystem.operations + 1);
+    await cluster.append(2);
+    expect(await codeOf(node.store.failed)).toBe('STORAGE_IO');
+    expect(await waiting).toBe('NOT_SERVING');
+    expect(await codeOf(node.store.awaitLinearizable(SIGNAL))).toBe('NOT_SERVING');
   });
 });

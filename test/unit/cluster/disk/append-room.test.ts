@@ -30,6 +30,7 @@ function leaderWith(own: DiskLevel, others: readonly (DiskLevel | null)[] = []) 
   const driver = stubDriver({
     id: 1,
     leading: true,
+    electionMillis: 1000,
     configuration: {
       ...NO_CONFIGURATION,
       confState: { ...EMPTY_CONF_STATE, voters },
@@ -42,12 +43,20 @@ function leaderWith(own: DiskLevel, others: readonly (DiskLevel | null)[] = []) 
   const clock = new ManualClock();
   clock.advance(60_000);
   const room = new AppendRoom({ driver, reports, disk, clock });
-  const refusedBy = (kind: 'events' | 'maintenance', bytes = 1): string | null =>
-    room.refuse(bytes, kind)?.details.member ?? null;
+  const refusedBy = (kind: 'events' | 'maintenance', bytes = 1): string | null => {
+    const refusal = room.refuse(bytes, kind);
+    return refusal?.is('DISK_FULL') === true ? refusal.details.member : (refusal?.code ?? null);
+  };
   return { room, clock, refusedBy, transfers: () => transfers };
 }
 
 describe('appends', () => {
+  it('advises to delete streams only while that is possible', () => {
+    const advice = (level: DiskLevel) => leaderWith('ample', [level, level]).room.refuse(1, 'events')?.message;
+    expect(advice('full')).toContain('delete streams');
+    expect(advice('exhausted')).toContain('even deletions need more space');
+  });
+
   it.each<[string, DiskLevel, (DiskLevel | null)[], string | null, string | null]>([
     ['everywhere room', 'ample', ['ample', 'ample'], null, null],
     ['one full follower', 'ample', ['full', 'ample'], null, null],
@@ -56,7 +65,8 @@ describe('appends', () => {
     ['two full followers', 'ample', ['full', 'full'], 'n2', null],
     ['two exhausted followers', 'ample', ['exhausted', 'exhausted'], 'n2', 'n2'],
     ['a full leader that is about to leave', 'full', ['ample', 'ample'], null, null],
-    ['an exhausted leader', 'exhausted', ['ample', 'ample'], 'n1', 'n1'],
+    ['an exhausted leader that is about to leave', 'exhausted', ['ample', 'ample'], 'NOT_SERVING', 'NOT_SERVING'],
+    ['an exhausted leader of full followers', 'exhausted', ['full', 'full'], 'n1', 'NOT_SERVING'],
     ['a full leader and a full follower', 'full', ['full', 'ample'], 'n1', null],
     ['absent followers, which have nothing to do with disks', 'ample', [null, null], null, null],
     ['a single full node', 'full', [], 'n1', null],

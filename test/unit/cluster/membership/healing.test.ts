@@ -34,12 +34,20 @@ describe('a member that asks to give up its data', () => {
   });
 
   it('must wait for a membership change, and for another member that is being healed', () => {
-    const members = [member(1, false), member(2, true), member(3, true)];
+    const members = [member(1, false), member(2, true), member(3, false), member(5, true), member(6, true)];
     expect(refusal(members, true)).toBe('a membership change is in progress');
     const invitation = { tokenHash: '', expiresAt: 10, usedBy: null };
     const withOther = (replaces: number, now: number): string | null =>
       refusalToHeal({ members, changing: false }, [{ ...invitation, replaces }], 1, now);
     expect(withOther(3, 9)).toBe('member 3 is being healed');
     expect([withOther(3, 10), withOther(1, 9), withOther(4, 9)]).toEqual([null, null, null]);
+    // This member has recovered without using its invitation.
+    expect(withOther(2, 9)).toBeNull();
+  });
+
+  it('must wait until the majority has the entries that are needed', () => {
+    const members = [member(1, false), { ...member(2, true), matchIndex: 9 }, { ...member(3, true), matchIndex: 7 }];
+    const needing = (index: number): string | null => refusalToHeal({ members, changing: false }, [], 1, 0, index);
+    expect([needing(7), needing(8)]).toEqual([null, 'only 1 of 3 voters are healthy without it']);
   });
 });

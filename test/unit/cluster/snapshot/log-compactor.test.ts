@@ -4,7 +4,9 @@ import type { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { Failure } from '../../../../src/cluster/driver/failure.ts';
 import { DEFAULT_DRIVER_SETTINGS } from '../../../../src/cluster/driver/settings.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
+import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
 import { LogCompactor } from '../../../../src/cluster/snapshot/log-compactor.ts';
+import { systemClock } from '../../../../src/lib/clock.ts';
 import { ThresholdWaiters } from '../../../../src/lib/flow/threshold-waiters.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';
 import type { EventState } from '../../../../src/storage/state/event-state.ts';
@@ -49,6 +51,8 @@ function subject(voters: readonly number[]): {
     settings: { ...DEFAULT_DRIVER_SETTINGS, trimBytes: 10 * MiB, keepBytes: 4 * MiB },
     driver: stubDriver(driver),
     failure: new Failure(),
+    reports: new MemberReports(1),
+    clock: systemClock,
   });
   const grow = async (entries: number): Promise<void> => {
     for (let i = 0; i < entries; i += 1) {
@@ -86,6 +90,8 @@ async function forget(then: { readonly last: number; readonly applied: readonly 
     settings: DEFAULT_DRIVER_SETTINGS,
     driver: stubDriver({ applier: applier as unknown as Applier }),
     failure: new Failure(),
+    reports: new MemberReports(1),
+    clock: systemClock,
   });
   const done = compactor.forget(new AbortController().signal);
   ({ last } = then);

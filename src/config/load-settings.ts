@@ -192,6 +192,9 @@ function checkAccess(settings: Settings, problems: string[]): void {
   if (!settings.authentication && (settings.audit !== 'administration' || settings.auditRetention > 0)) {
     problems.push('--audit and --audit-retention: need --authentication, because the audit names users');
   }
+  if (settings.authentication && settings.disableAuthentication) {
+    problems.push('--authentication and --disable-authentication: cannot be combined');
+  }
   problems.push(...jwtProblems(settings));
   if (settings.adminPassword !== null && settings.adminPasswordFile !== null) {
     problems.push(`${variableOf('adminPassword')} and --admin-password-file: cannot be combined`);

@@ -90,6 +90,7 @@ export const settings = {
   cqlAcceptUnsynced: switchSetting(
     'use a database that may acknowledge writes before they are on disk; a power failure can then lose events and damage the store',
   ),
+  cqlAcceptOldScylla: switchSetting('use a ScyllaDB before 2025.1.2, in which deleted rows can return'),
   initialMembers: memberListSetting(
     'all members of a new cluster, including this one, as a=host:port,b=host:port,…; repeatable',
   ),
@@ -249,7 +250,10 @@ export const settings = {
     'also accept clients and members that do not use TLS, and connect to such members without TLS; use this to turn on TLS in a running cluster without downtime',
   ),
   authentication: switchSetting(
-    'require clients to authenticate as users, and let them do only what their roles grant (graveyar users, roles, tokens)',
+    'require clients to authenticate as users, and let them do only what their roles grant (graveyar users, roles, tokens); the store remembers this, also in its copies and backups',
+  ),
+  disableAuthentication: switchSetting(
+    'give every client full access, even if the store has run with --authentication; this holds only while the setting is given',
   ),
   adminPassword: {
     ...optionalTextSetting('password of the user "admin", which is created if there has never been a user', '<text>'),

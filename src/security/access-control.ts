@@ -6,10 +6,12 @@ import { isStoreError, notServing, permissionDenied, StoreError } from '../domai
 import type { Clock } from '../lib/clock.ts';
 import { unlessAborted, withDeadline } from '../lib/flow/deadline.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
-import type { CallerPipeline } from '../pipeline/event-pipeline.ts';
+import type { CallerPipeline, Visibility } from '../pipeline/event-pipeline.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
 import { Accounts } from './accounts/accounts.ts';
+import type { AccountParts } from './accounts/accounts.ts';
+import { recordRequirement } from './accounts/record-requirement.ts';
 import { Audit } from './audit/audit.ts';
 import type { AuditScope } from './audit/audit.ts';
 import { ALL_STREAMS, AuditedPipeline } from './audit/audited-pipeline.ts';
@@ -19,14 +21,14 @@ import type { Polling } from './audit/polled-reads.ts';
 import { Authenticator } from './authentication/authenticator.ts';
 import { TrustedProxies } from './authentication/trusted-proxies.ts';
 import type { Caller, CallerCredentials } from './caller.ts';
-import { mayManage, mayUseProjection } from './decide.ts';
+import { mayManage, mayUseProjection, userNamedBy } from './decide.ts';
 import type { Rights } from './decide.ts';
 import { AccessDirectory } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
 import { ConsumerGroupGuard } from './consumer-group-guard.ts';
 import { FollowedUsers } from './followed-users.ts';
 import { GuardedPipeline } from './guarded-pipeline.ts';
-import type { GuardedCaller, GuardParts } from './guarded-pipeline.ts';
+import type { GuardedCaller } from './guarded-pipeline.ts';
 import { IssuerKeys } from './authentication/jwt/issuer-keys.ts';
 import { JwtVerifier } from './authentication/jwt/jwt-verifier.ts';
 import type { JwtIdentity, JwtRules } from './authentication/jwt/jwt-verifier.ts';
@@ -50,6 +52,8 @@ export interface AccessControlOptions {
   readonly auditLogger?: Logger;
   /** Whether callers must authenticate. If not, every caller may do everything. */
   readonly required: boolean;
+  /** Whether this member leads. By default, it does once it belongs to a cluster. */
+  readonly leads?: () => boolean;
   /** The password of the first administrator, if there has never been a user. Null: none. */
   readonly adminPassword?: string | null;
   /** In bytes. Default: `limits.passwordBytesMin`. */
@@ -80,8 +84,6 @@ export interface AccessControlOptions {
   readonly hasher?: PasswordHasher;
   /** The addresses and subnets whose header `X-Forwarded-For` counts. Default: none. */
   readonly trustedProxies?: readonly string[];
-  /** Called for each append whose condition ignores a match that an ACL hides. */
-  readonly countIgnoredMatch?: () => void;
 }
 
 /** A call, for the audit. */
@@ -127,7 +129,6 @@ export class AccessControl {
   readonly audit: Audit;
   readonly trail: AuditTrail;
   readonly proxies: TrustedProxies;
-  readonly #ignoredMatch: GuardParts['ignoredMatch'];
   readonly #pipeline: ComposedPipeline;
   readonly #directory = new AccessDirectory();
   readonly #users: FollowedUsers;
@@ -158,11 +159,6 @@ export class AccessControl {
     this.#clock = clock;
     const warnings = new RepeatedWarnings(logger, clock);
     this.proxies = new TrustedProxies(options.trustedProxies ?? [], warnings);
-    this.#ignoredMatch = (user, stream, action) => {
-      options.countIgnoredMatch?.();
-      const advice = `grant the user the action ${action}, or a unique value may be stored twice`;
-      warnings.warn('hidden match', 'a condition ignored an event that an ACL hides', { user, stream, advice });
-    };
     this.trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });
     this.audit = new Audit(auditLogger, clock, options.auditScope ?? 'administration', this.trail);
     const first = { password: adminPassword, joins: options.joins ?? false };
@@ -174,10 +170,8 @@ export class AccessControl {
       required,
       beforeFold: () => this.#first.stepDown(),
     });
-    this.accounts = new Accounts(
-      { pipeline, directory, streams: this.#users.streams, hasher, clock, logger, stopped: this.stopped },
-      options.minPasswordLength,
-    );
+    const parts = { pipeline, directory, streams: this.#users.streams, hasher, clock, logger, stopped: this.stopped };
+    this.accounts = new Accounts(parts, options.minPasswordLength);
     this.#keys = required && jwt !== null ? new IssuerKeys(jwt.keys, clock, logger) : null;
     const jwts = this.#keys === null || jwt === null ? null : new JwtVerifier(jwt.rules, this.#keys, clock);
     this.#jwtRules = jwt?.rules ?? null;
@@ -185,12 +179,16 @@ export class AccessControl {
     this.#operatorToken = operatorToken;
     const version = (): number => directory.version + pipeline.acls.version + this.#users.problemChanges;
     this.#operations = new OpenOperations(clock, version, this.#users.catchUp);
-    this.#start(adminPassword !== null);
+    this.#start(adminPassword !== null, parts, options.leads);
   }
 
-  /** A password creates the administrator without authentication too, which may come later. */
-  #start(hasPassword: boolean): void {
-    if (this.required || hasPassword) this.#firstCreated = this.#first.create(this.#users.streams.$users);
+  /**
+   * A password creates the administrator without authentication too, which may come later. A new
+   * store records that it needs authentication before it has a user who could store secrets.
+   */
+  #start(hasPassword: boolean, parts: AccountParts, leads = (): boolean => this.#pipeline.identity !== null): void {
+    const recorded = this.required ? recordRequirement(parts, leads) : null;
+    if (this.required || hasPassword) this.#firstCreated = this.#first.create(this.#users.streams.$users, recorded);
     if (this.required) this.#pipeline.move.onChange(() => this.#operations.checkNow());
   }
 
@@ -369,6 +367,24 @@ export class AccessControl {
     return { rights, pipeline: this.#guarded(caller), groups: this.#groupGuard(caller) };
   }
 
+  /** Grows with each change of users, roles and tokens. */
+  get version(): number {
+    return this.#directory.version;
+  }
+
+  /** What the user who had these names in ACLs may read now. The store knows no roles of a JWT. */
+  visibleTo(aclNames: readonly string[]): Visibility {
+    const user = userNamedBy(aclNames);
+    return {
+      hidden: async (streamIds) => {
+        await this.#users.catchUp(this.stopped);
+        if (this.required && this.#directory.enabledUser(user) === null) return new Set(streamIds());
+        const creator = this.actingFor({ user, account: this.#directory.accountOf(user) ?? '' });
+        return (await creator?.pipeline.visibility.hidden(streamIds)) ?? new Set();
+      },
+    };
+  }
+
   #groupGuard(caller: GuardedCaller): ConsumerGroupGuard {
     const { visibility } = this.#guarded(caller);
     const caughtUp = (): Promise<void> | null => this.#users.catchUp(this.#stopped.signal);
@@ -380,8 +396,7 @@ export class AccessControl {
     const pipeline = this.#pipeline;
     const operations = this.#operations;
     const caughtUp = this.#users.catchUp;
-    const parts = { pipeline, acls: pipeline.acls, operations, caughtUp, ignoredMatch: this.#ignoredMatch };
-    return new GuardedPipeline(parts, caller);
+    return new GuardedPipeline({ pipeline, acls: pipeline.acls, operations, caughtUp }, caller);
   }
 
   #identify(caller: Caller, call: CallInfo): GuardedCaller {

@@ -1,7 +1,8 @@
 /**
  * The events of the system streams `$users`, `$roles` and `$tokens`, and their JSON. Each describes
- * one user, role or token completely, or entries of the default ACL. Decoding is total: an event
- * that this version does not understand changes nothing.
+ * one user, role or token completely, or entries of the default ACL, or says that the store needs
+ * authentication. Decoding is total: an event that this version does not understand changes
+ * nothing.
  *
  * A disabled user is stored as a removal that still describes the user. So a release before 0.4.0
  * shuts the user out too, after a rollback or in its restore.
@@ -49,6 +50,7 @@ export type AccessChange =
   | { readonly kind: 'role'; readonly value: StoredRole }
   | { readonly kind: 'role-removed'; readonly value: { readonly name: string } }
   | { readonly kind: 'role-defaults'; readonly value: DefaultAclChange }
+  | { readonly kind: 'roles-enforced'; readonly value: object }
   | { readonly kind: 'token'; readonly value: StoredToken }
   | { readonly kind: 'token-revoked'; readonly value: { readonly id: string } };
 
@@ -93,6 +95,8 @@ export function decodeChange({ type, data }: Pick<RecordedEvent, 'type' | 'data'
       if (!isText(id) || !isText(user) || !isText(description) || !isText(hash) || !isCount(expiresAt)) return null;
       return { kind: 'token', value: { id, user, description, hash, expiresAt, ...(isText(parent) && { parent }) } };
     }
+    case '$roles-enforced':
+      return { kind: 'roles-enforced', value: {} };
     case '$user-removed':
       return isText(name) ? { kind: 'user-removed', value: { name } } : null;
     case '$role-removed':

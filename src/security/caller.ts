@@ -9,6 +9,8 @@ export interface CallerCredentials {
   readonly authorization: string | null;
   /** The names in the client's certificate, which the server has verified. */
   readonly certificateNames: () => readonly string[];
+  /** When that certificate expires, in microseconds since the epoch. */
+  readonly certificateEnd?: () => number;
   /** Why other names in that certificate do not count, for the message of a refusal. */
   readonly ignoredNames?: () => readonly string[];
   /** The client's address, without its port. */

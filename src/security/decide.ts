@@ -4,13 +4,14 @@
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
 import type { MoveState } from '../domain/move/record.ts';
+import { streamPrefixOf } from '../domain/query/filter.ts';
 import type { Filter } from '../domain/query/filter.ts';
 import type { Search } from '../domain/query/search.ts';
 import type { StreamAcl } from '../domain/removal/metadata-document.ts';
 import { isMoveStream, isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
 import { defaultNames, EVERYBODY, USER_STREAMS, viewOf, viewReaders } from './default-acl.ts';
 import type { DefaultAcl } from './default-acl.ts';
-import { ADMINISTRATOR, ALL_STREAMS, coversPattern, includes, matches, matchesAll } from './role.ts';
+import { ADMINISTRATOR, ALL_STREAMS, includes, matches, matchesAll } from './role.ts';
 import type { AccessAction, StoredGrant, GroupAction, ProjectionAction, StreamAction } from './role.ts';
 
 /** What a user may do at the moment. */
@@ -38,7 +39,6 @@ export const NEEDS = {
   append: { action: 'append', list: 'write' },
   delete: { action: 'delete', list: 'delete' },
   erase: { action: 'erase', list: null },
-  matchHidden: { action: 'match-hidden', list: null },
   matchHiddenFields: { action: 'match-hidden-fields', list: null },
   readMetadata: { action: 'read', list: 'metadataRead' },
   changeMetadata: { action: 'metadata', list: 'metadataWrite' },
@@ -120,18 +120,6 @@ export function mayTouchSome({ grants }: Rights, action: StreamAction): boolean 
 }
 
 /**
- * Returns a pattern of streams whose hidden events count in the user's conditions on tags, but not
- * in those on fields, or null if there is none. A rule on a field would silently fail there.
- */
-export function lacksHiddenFields(rights: Rights): string | null {
-  if (isAdministrator(rights)) return null;
-  const patternsOf = (action: StreamAction): string[] =>
-    rights.grants.filter(({ actions }) => actions.includes(action)).map(({ streams }) => streams);
-  const granted = patternsOf('match-hidden-fields');
-  return patternsOf('match-hidden').find((pattern) => !granted.some((by) => coversPattern(by, pattern))) ?? null;
-}
-
-/**
  * Whether the user may read across streams with this filter. Such a read shows only the events of
  * the streams that the user may read.
  */
@@ -168,13 +156,8 @@ export function isGranted({ grants }: Rights, action: GroupAction | 'read', sour
   return grants.some(({ actions, streams }) => {
     if (!includes(actions, action)) return false;
     if (source.kind === 'stream') return matches(streams, source.streamId);
-    return matchesAll(streams, prefixOf(source.filter));
+    return matchesAll(streams, streamPrefixOf(source.filter));
   });
-}
-
-/** Returns a prefix of all streams that the filter can select. */
-function prefixOf(filter: Filter | null): string {
-  return filter?.kind === 'stream-prefix' ? filter.prefix : '';
 }
 
 /**
@@ -192,7 +175,7 @@ export function mayConsumeByDefault(rights: Rights, source: GroupSource, acl: St
   const filter = source.includeSystem ? null : source.filter;
   if (isListed(rights, defaults.get(viewOf(filter))?.read ?? [])) return true;
   // A view that is open by default hides the events of forbidden streams, but a group cannot.
-  const readsStreams = isListed(rights, defaultNames(defaults, prefixOf(source.filter), 'read'));
+  const readsStreams = isListed(rights, defaultNames(defaults, streamPrefixOf(source.filter), 'read'));
   return readsStreams && mayReadView(rights, filter);
 }
 
@@ -214,6 +197,11 @@ export function mayUseProjection(rights: Rights, action: ProjectionAction, name:
 /** The names by which an ACL can refer to the user. */
 export function aclNamesOf(rights: Rights): readonly string[] {
   return [EVERYBODY, OPERATORS, rights.user, ...rights.roles].filter((name) => isNamed(rights, name));
+}
+
+/** The user whose {@link aclNamesOf} these are. */
+export function userNamedBy(aclNames: readonly string[]): string {
+  return aclNames.find((name) => name !== EVERYBODY && name !== OPERATORS) ?? '';
 }
 
 /** A backup must be complete: no ACL hides a stream from it, and it has the stream's metadata. */

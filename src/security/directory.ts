@@ -22,6 +22,12 @@ export class AccessDirectory {
   #defaults: DefaultAcl = new Map();
   #rights = new WeakMap<RoleHolder, Rights>();
   #version = 0;
+  #needsAuthentication = false;
+
+  /** Whether the store has had a leader that required authentication. */
+  get needsAuthentication(): boolean {
+    return this.#needsAuthentication;
+  }
 
   /** Increases with each change. */
   get version(): number {
@@ -119,6 +125,9 @@ export class AccessDirectory {
         break;
       case 'role-defaults':
         this.#defaults = changedDefaults(this.#defaults, value);
+        break;
+      case 'roles-enforced':
+        this.#needsAuthentication = true;
         break;
       case 'token':
         this.#tokens.set(value.id, value);

@@ -10,6 +10,7 @@ import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { EVERY_EVENT, namesFields } from '../domain/query/query.ts';
+import type { Query } from '../domain/query/query.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { wholeStreams } from '../domain/whole-streams.ts';
 import { defined, unreachable } from '../lib/assert.ts';
@@ -35,7 +36,6 @@ import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
 import {
   isAdministrator,
-  lacksHiddenFields,
   mayImport,
   mayReadAcross,
   mayReadAll,
@@ -56,8 +56,6 @@ export interface GuardParts {
   readonly operations: OpenOperations;
   /** Every check waits for it. */
   readonly caughtUp: CatchUp;
-  /** Called once for an append whose condition ignores a match that an ACL hides. */
-  readonly ignoredMatch: (user: string, streamId: string, action: AccessAction) => void;
 }
 
 /** The caller that a pipeline is guarded for. */
@@ -72,6 +70,8 @@ export interface GuardedCaller {
   readonly refuse: (action: AccessAction, target: string, streamId?: string) => StoreError;
 }
 
+const NEEDS_FIELDS =
+  'A condition on a field must also see the events that an ACL hides, so add a grant such as "match-hidden-fields on *", which lets the user test guesses about their content';
 const NONE: ReadonlySet<string> = new Set();
 /** A read loads this many ACLs at once, because each load waits for the thread pool. */
 const ACL_LOADS_MAX = 16;
@@ -119,58 +119,72 @@ export class GuardedPipeline implements CallerPipeline {
     );
   }
 
+  /**
+   * An ACL turns off no rule, so hidden events count, and the error does not show them. A match by
+   * a field reveals content, so it counts only in the streams of a grant.
+   */
   async #appendIf(condition: AppendCondition, asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
-    let { afterPosition } = condition;
+    if (this.identity !== null) await this.#parts.caughtUp(signal);
     const own = this.#caller.rights();
-    const hasFields = condition.query.items.some(namesFields);
-    const need = hasFields ? NEEDS.matchHiddenFields : NEEDS.matchHidden;
-    const lacking = hasFields ? lacksHiddenFields(own) : null;
-    if (lacking !== null) {
-      const denied = this.#caller.refuse(need.action, `the streams ${JSON.stringify(lacking)}`);
-      const advice = `match-hidden does not cover conditions on fields, so add the grant "${need.action} on ${lacking}"`;
-      throw new StoreError(denied.code, `${denied.message}. The action ${advice}`, denied.details);
+    if (isAdministrator(own)) return this.#append(asked, signal);
+    // Otherwise a tenant could test guesses about the tags of all other tenants.
+    if (!mayReadAll(own)) throw this.#caller.refuse('read', 'all streams, because of the condition');
+    if (condition.query.items.some(namesFields) && !mayTouchSome(own, 'match-hidden-fields')) {
+      const { code, message, details } = this.#caller.refuse('match-hidden-fields', 'the streams of its rule');
+      throw new StoreError(code, `${message}. ${NEEDS_FIELDS}`, details);
     }
-    if (afterPosition !== null && !isAdministrator(own) && mayTouchSome(own, need.action)) {
-      // The caller's read has left out hidden events, so those before its position count too.
-      const first = await this.#firstHiddenMatch(condition, need, signal);
-      if (first <= afterPosition) afterPosition = first === 0 ? null : first - 1;
-    }
+    const afterPosition = await this.#beforeHiddenMatches(condition, signal);
     // A search stops at the first match that counts, so a failure is about the latest stream.
-    let isHidden = false;
-    let isReported = false;
-    const hides = async (streamId: string): Promise<boolean> => {
-      isHidden = await this.#hides(streamId);
-      if (!isHidden || isSystemStream(streamId)) return isHidden;
-      const rights = this.#caller.rights();
-      if (mayTouch(rights, need, streamId, null)) return false;
-      if (!isReported) this.#parts.ignoredMatch(rights.user, streamId, need.action);
-      isReported = true;
-      return true;
+    let hiddenStream = '';
+    const ignores = async (streamId: string, isByField: boolean): Promise<boolean> => {
+      hiddenStream = (await this.#hides(streamId)) ? streamId : '';
+      return hiddenStream !== '' && !this.#countsHidden(streamId, isByField);
     };
-    return this.#append({ ...asked, condition: { ...condition, afterPosition, hides } }, signal).catch(
-      (error: unknown) => {
-        throw isHidden && isStoreError(error) && error.is('APPEND_CONDITION_FAILED')
-          ? hiddenMatch(condition, error.details.streamId)
-          : error;
-      },
-    );
+    try {
+      return await this.#append({ ...asked, condition: { ...condition, afterPosition, ignores } }, signal);
+    } catch (error) {
+      if (hiddenStream === '' || !isStoreError(error) || !error.is('APPEND_CONDITION_FAILED')) throw error;
+      // Only the audit gets the name.
+      this.#caller.refuse('read', `stream ${JSON.stringify(hiddenStream)}, which has failed a condition`);
+      throw hiddenMatch(condition, error.details.streamId);
+    }
   }
 
-  /** The position of the first match that counts only by the action of `need`, or Infinity. */
-  async #firstHiddenMatch({ query }: AppendCondition, need: StreamNeed, signal: AbortSignal): Promise<number> {
+  #countsHidden(streamId: string, isByField: boolean): boolean {
+    return isByField
+      ? mayTouch(this.#caller.rights(), NEEDS.matchHiddenFields, streamId, null)
+      : !isSystemStream(streamId);
+  }
+
+  /**
+   * The position after which the condition is checked. The caller's read has left out hidden
+   * events, so those before its position count too.
+   */
+  async #beforeHiddenMatches({ query, afterPosition }: AppendCondition, signal: AbortSignal): Promise<number | null> {
+    const hidesNothing = this.#parts.acls.isEmpty && this.#caller.rights().defaults === undefined;
+    // A condition on every event asks only whether something was appended since.
+    if (afterPosition === null || hidesNothing || query === EVERY_EVENT) return afterPosition;
+    let after = afterPosition;
+    for (const [isByField, items] of Map.groupBy(query.items, namesFields)) {
+      after = Math.min(after, (await this.#firstHiddenMatch({ items }, isByField, signal)) - 1);
+    }
+    return after < 0 ? null : after;
+  }
+
+  /** The position of the first hidden match that counts, or Infinity. */
+  async #firstHiddenMatch(query: Query, isByField: boolean, signal: AbortSignal): Promise<number> {
     const visibility: Visibility = {
       hidden: async (streamIds) => {
         const all = [...streamIds()];
         const hidden = await this.visibility.hidden(() => all);
-        const rights = this.#caller.rights();
-        return new Set(all.filter((id) => !hidden.has(id) || !mayTouch(rights, need, id, null)));
+        return new Set(all.filter((id) => !hidden.has(id) || !this.#countsHidden(id, isByField)));
       },
     };
     const read: AllRead = {
       direction: 'forwards',
       from: null,
       limit: 1,
-      filter: query === EVERY_EVENT ? null : { kind: 'query', query },
+      filter: { kind: 'query', query },
       consistency: { kind: 'linearizable' },
       visibility,
     };
@@ -349,15 +363,9 @@ export class GuardedPipeline implements CallerPipeline {
 
   /** Throws or rejects unless the caller may make the append. Null: it may. */
   #checkAppend(append: Append): Promise<unknown> | null {
-    const { condition } = append;
     const rights = this.#caller.rights();
     this.#caller.spend(append);
     if (isAdministrator(rights)) return null;
-    // A condition ignores what the caller may not read. With a grant for only some streams, it
-    // would silently miss most of the store.
-    if (condition !== null && !mayReadAll(rights)) {
-      throw this.#caller.refuse('read', 'all streams, because of the condition');
-    }
     const streams = wholeStreams(append.streams);
     const needs = streams.map((part): [StreamNeed, string] => [needOf(part), subjectOfPart(part)]);
     for (const { streamId } of append.checks ?? []) {

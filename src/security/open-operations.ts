@@ -3,6 +3,7 @@
  * within a second after that has changed.
  */
 import { signalOwners } from '../domain/shared-limit.ts';
+import { latestMicros } from '../lib/checked-clock.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { onAbort } from '../lib/flow/abort.ts';
@@ -92,7 +93,7 @@ export class OpenOperations {
     while (this.#open.size > 0) {
       await delay(this.#clock, CHECK_MILLIS);
       const version = this.#version();
-      const now = this.#clock.nowMicros();
+      const now = latestMicros(this.#clock);
       if (version === seen && now < this.#firstExpiry) continue;
       const open = [...this.#open];
       const due = open.filter(({ expiresAt }) => version !== seen || expiresAt <= now);

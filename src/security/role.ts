@@ -3,8 +3,8 @@
  */
 
 /**
- * Actions on streams. With `match-hidden`, conditions also count events that an ACL hides. A
- * condition that names a field needs `match-hidden-fields` for that.
+ * Actions on streams. A condition that names a field needs `match-hidden-fields`. Stored roles may
+ * have `match-hidden`, which allows what every writer of conditions may do.
  */
 const STREAM_ACTIONS = [
   'read',
@@ -27,7 +27,7 @@ const GROUP_ACTIONS = ['group-consume', 'group-admin', 'group-push'] as const;
  */
 const PROJECTION_ACTIONS = ['projection-read', 'projection-admin'] as const;
 /** Actions on the cluster and on users. `full-backup` reads all records, also of system streams. */
-export const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users', 'full-backup'] as const;
+const CLUSTER_ACTIONS = ['cluster-read', 'cluster-admin', 'users', 'full-backup'] as const;
 /** The actions that roles can grant. */
 export const ACTIONS = [...STREAM_ACTIONS, ...GROUP_ACTIONS, ...PROJECTION_ACTIONS, ...CLUSTER_ACTIONS] as const;
 
@@ -39,6 +39,11 @@ export type AccessAction = (typeof ACTIONS)[number];
 
 /** An action that a method can demand before its request is read. */
 export type MethodAction = Exclude<AccessAction, StreamAction>;
+
+/** Whether the action applies to the whole cluster, so that no pattern limits it. */
+export function isClusterAction(action: string): boolean {
+  return CLUSTER_ACTIONS.some((one) => one === action);
+}
 
 /** Returns what the action is about, for the message of a refusal. */
 export function targetOf(action: MethodAction): string {
@@ -56,8 +61,8 @@ export function includes(actions: readonly string[], action: string): boolean {
 export interface StoredGrant {
   readonly actions: readonly AccessAction[];
   /**
-   * A stream id, or the beginning of ids followed by `*`. Never matches system streams. Has no
-   * meaning for actions on the cluster.
+   * A stream id, or the beginning of ids followed by `*`. Never matches system streams. It does
+   * not limit actions on the cluster, so only roles of earlier releases have other patterns there.
    */
   readonly streams: string;
 }

@@ -6,7 +6,7 @@
  * never be appended.
  */
 import type { Append } from '../domain/append.ts';
-import { appendMemory } from '../domain/append-size.ts';
+import { appendBytes } from '../domain/append-size.ts';
 import { StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -98,7 +98,7 @@ export class UserLimits {
       if (wait > 0) throw this.#refuse(user, limit, this.#settings[limit] ?? 0, wait);
     }
     usage.appendsPerSecond?.take(1);
-    usage.appendBytesPerSecond?.take(appendMemory(append));
+    usage.appendBytesPerSecond?.take(appendBytes(append));
   }
 
   /** Returns the usage records that count this connection until it closes. */

@@ -9,6 +9,7 @@
  */
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
+import { isOutOfSpace } from '../storage/files/out-of-space.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { describeFailure } from '../exit/failure.ts';
@@ -22,8 +23,9 @@ const HANG_MILLIS = 5000;
 
 /** Reasons for a stop that is followed by a restart. */
 const DISCARDED = 'the data of this member is discarded';
-const DAMAGED = 'the data of this member is damaged';
-const WRITABLE = 'the disk has free space again: this member restarts to leave read-only mode';
+const DAMAGED = 'the data of this member is damaged, or its disk is full';
+const WRITABLE = 'the disk may have enough space now: this member restarts';
+const SECURED = 'the store needs authentication: this member restarts to require it';
 
 export interface LifecycleOptions {
   readonly logger: Logger;
@@ -45,6 +47,8 @@ export interface Stoppable {
   readonly discarded: Promise<void>;
   /** Resolves when a read-only member has disk space again and must be restarted. */
   readonly writable?: Promise<void> | undefined;
+  /** Resolves when a server without authentication must be restarted with it. */
+  readonly secured?: Promise<unknown> | undefined;
   /** Whether other voters have the data of this member. */
   readonly hasOtherVoters: () => boolean;
   /** Reads the TLS files again. Never rejects. */
@@ -68,54 +72,69 @@ export function endOnUnhandledErrors(logger: Logger): void {
   process.on('unhandledRejection', (reason) => endProcess(logger, reason));
 }
 
+/** Returns whether a new copy of the data may mend this failure of a store. */
+export function isHealable(error: unknown): error is StoreError {
+  return isStoreError(error) && (error.is('STORAGE_CORRUPT') || isOutOfSpace(error));
+}
+
 /** What comes after a server has stopped. */
 export type Next =
   | { readonly kind: 'over' }
   /**
-   * It must be started again. `fatalDamage` is the damage that ended it, or null; see
-   * `OpenReplicatedStoreOptions`.
+   * It must be started again. `fatalError` is the error that ended it, or null; see
+   * `OpenReplicatedStoreOptions`. With `isSecured`, it must require authentication from now on.
    */
-  | { readonly kind: 'again'; readonly fatalDamage: StoreError | null };
+  | { readonly kind: 'again'; readonly fatalError: StoreError | null; readonly isSecured?: boolean };
 
 /**
  * Runs the server until `interrupted`, until its member was removed from the cluster, has discarded
- * its data or need no longer be read-only, or until it finds damage that other members can repair.
- * Then stops it. Any other failure of the server ends the process instead.
+ * its data, need no longer be read-only or must require authentication, or until it fails in a way
+ * that other members can heal. Then stops it. Any other failure ends the process instead.
  */
 export async function runUntilSignal(server: Stoppable, options: LifecycleOptions): Promise<Next> {
   const { logger, clock, graceMillis, interrupted } = options;
-  let fatalDamage: StoreError | null = null;
+  let fatalError: StoreError | null = null;
   const damaged = server.failed.catch((error: unknown) => {
     // Nothing was acknowledged since the failure, and the next start does not open the data.
-    if (!isStoreError(error) || !error.is('STORAGE_CORRUPT') || !server.hasOtherVoters()) endProcess(logger, error);
-    logger.error('the data is damaged: this member restarts in quarantine', { error });
-    fatalDamage = error;
+    if (!isHealable(error) || !server.hasOtherVoters()) endProcess(logger, error);
+    const cause = isOutOfSpace(error) ? 'the disk is full' : 'the data is damaged';
+    logger.error(`${cause}: this member restarts in quarantine`, { error });
+    fatalError = error;
     return DAMAGED;
   });
   const removed = server.removed.then(() => 'removed from the cluster');
   const discarded = server.discarded.then(() => DISCARDED);
   const signal = whenAborted(interrupted).then(() => String(interrupted.reason));
   const writable = server.writable === undefined ? [] : [server.writable.then(() => WRITABLE)];
-  const reason = await Promise.race([signal, removed, discarded, damaged, ...writable]);
-  const isOver = ![DISCARDED, DAMAGED, WRITABLE].includes(reason);
+  const secured = server.secured === undefined ? [] : [server.secured.then(() => SECURED)];
+  const reason = await Promise.race([signal, removed, discarded, damaged, ...writable, ...secured]);
+  const isOver = ![DISCARDED, DAMAGED, WRITABLE, SECURED].includes(reason);
   if (isOver) {
     process.on('SIGTERM', () => force(logger, 'SIGTERM'));
     process.on('SIGINT', () => force(logger, 'SIGINT'));
   }
   logger.info('stopping', { reason, graceMillis });
   const cancel = clock.setTimer(graceMillis + HANG_MILLIS, () => {
+    // RocksDB does not close while it waits for disk space, so only a new program gets rid of it.
+    if (!isOver && !interrupted.aborted && process.execve !== undefined) {
+      logger.error('the stop took too long; starting the program again', { graceMillis });
+      process.execve(process.execPath, [process.execPath, ...process.execArgv, ...process.argv.slice(1)]);
+    }
     logger.fatal('the stop took too long; exiting', { graceMillis });
     process.exit(EXIT.failed);
   });
   try {
     await server.stop();
   } catch (error) {
-    // A failed store cannot be closed cleanly.
-    if (reason !== DAMAGED) throw error;
+    // A failed store cannot be closed cleanly, and a discarded one need not be.
+    if (reason !== DAMAGED && reason !== DISCARDED) throw error;
+    logger.warn('the store was not closed cleanly', { error });
   }
   cancel();
   logger.info('stopped');
-  return isOver || interrupted.aborted ? { kind: 'over' } : { kind: 'again', fatalDamage };
+  return isOver || interrupted.aborted
+    ? { kind: 'over' }
+    : { kind: 'again', fatalError, isSecured: reason === SECURED };
 }
 
 function force(logger: Logger, signal: 'SIGTERM' | 'SIGINT'): never {

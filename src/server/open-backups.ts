@@ -9,6 +9,7 @@ import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { ArchiveWatch } from '../jobs/archive/archive-watch.ts';
 import { startArchiver } from '../jobs/archive/archiver.ts';
+import { ErasureReads } from '../jobs/archive/erasure-reads.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import type { Contact } from '../pipeline/contact.ts';
@@ -75,13 +76,18 @@ export function openBackups(settings: Settings, parts: BackupParts): ServedBacku
           openTarget: (signal) => openTarget(url, { clock, signal, environment }),
           readKey: async () => (keyFile === null ? null : readKey(keyFile)),
         });
+  const reads = archiver && new ErasureReads({ clock, logger, opened: async () => (await archiver.current()).archive });
   const metered = meterReads(node.store, accounts.responses, clock);
   return {
     records: createRecordReads({ store: metered, clock, contact, waitMillis: CATCH_UP_MILLIS }, (signal) =>
       storeTime(common, signal),
     ),
     archive: () => watch.status(),
-    erasure: (position) => watch.erasure(position),
+    erasure: async (position, signal) => {
+      const status = await watch.erasure(position);
+      return status === null || reads === null ? status : reads.withLineages(status, signal);
+    },
+    archived: reads?.archived.bind(reads),
     stop: async () => {
       watch.stop();
       await archiver?.stop();

@@ -13,11 +13,11 @@ import { databaseTables } from '../storage/cql/driver/database-tables.ts';
 import { followReplication, recordFirstReplication } from '../storage/cql/driver/replication.ts';
 import { UnfitDatabase } from '../storage/cql/driver/unfit-database.ts';
 import { askWithin } from '../storage/cql/until-answered.ts';
+import { awaitNewStoreCheck } from './check-new-store.ts';
+import type { NewStoreContext } from './check-new-store.ts';
 import { asCommandFailure, connectDatabase } from './connect-database.ts';
-import type { Clock } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
 import { keepRepeating } from '../telemetry/keep-trying.ts';
-import type { Logger } from '../telemetry/logger.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 
 /** The name of the store in its keyspace. */
@@ -33,9 +33,7 @@ const CHECK_TIMEOUTS = 6;
 const REPLICATION_MILLIS = 500;
 
 /** The process-wide parts that a node uses. */
-interface NodeContext {
-  readonly logger: Logger;
-  readonly clock: Clock;
+interface NodeContext extends NewStoreContext {
   readonly memory: MemoryPlan;
 }
 
@@ -56,14 +54,20 @@ export async function openCqlMember(
       new AbortController().signal,
       CHECK_TIMEOUTS * settings.cqlTimeout,
     );
-    const { schema, warnings } = await ask(() => checkDatabase(session, settings.cqlAcceptUnsynced));
+    const { schema, warnings } = await ask(() => checkDatabase(session, settings));
     for (const warning of warnings) logger.warn(warning);
     await ask(() => recordFirstReplication(session));
     await ask(() => followReplication(session));
     await ask(() => agreeOnConsistency(session));
     const tables = databaseTables(session, STORE, schema);
     // This copies the record to new replicas, which would otherwise let the store be created again.
-    await ask(() => tables.control.read());
+    const isNew = async (): Promise<boolean> => (await ask(() => tables.control.read())) === null;
+    if (await isNew()) {
+      await awaitNewStoreCheck(settings, context).catch(async (error: unknown) => {
+        // The archive may be that of a server which has created the store meanwhile.
+        if (await isNew()) throw error;
+      });
+    }
     const closed = new AbortController();
     const node = await openCqlNode(tables, {
       name: settings.name,

@@ -10,20 +10,21 @@ import type { Transport } from '../cluster/transport.ts';
 import { hasPeerPort, peerAddressOf, peerHostOf, peerPortOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
 import type { StoreError } from '../domain/errors.ts';
-import type { Clock } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
 import type { TlsFiles } from '../net/tls/tls-files.ts';
 import { PeerTransport } from '../cluster/peer/peer-transport.ts';
+import { createsStore } from '../storage/files/directory/create-directory.ts';
+import { nodeFileSystem } from '../storage/files/node-file-system.ts';
 import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
-import type { Logger } from '../telemetry/logger.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, listenFailure } from '../exit/failure.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { MemberAudit } from './access/member-audit.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
+import { awaitNewStoreCheck, checkNewStore } from './check-new-store.ts';
+import type { NewStoreContext } from './check-new-store.ts';
 import { memberAddresses } from './member-addresses.ts';
 import { archiveSettingsOf } from './open-backups.ts';
-import type { Readiness } from './readiness.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 import { readSecretFile } from './access/secret-file.ts';
 
@@ -31,22 +32,17 @@ const NOT_COVERED =
   'the certificate of this member does not cover its address in --initial-members, so it announces the address on which it listens; correct the list or the certificate';
 
 /** The process-wide parts that a member uses. */
-export interface MemberContext {
-  readonly logger: Logger;
-  readonly clock: Clock;
+export interface MemberContext extends NewStoreContext {
   readonly observer: ClusterObserver;
   readonly audit: MemberAudit;
   readonly onFatal: (error: unknown) => void;
-  readonly readiness: Pick<Readiness, 'startWaitsFor'>;
   readonly descriptors: DescriptorPlan;
   readonly memory: MemoryPlan;
   readonly accounts: MemoryAccounts;
   /** For connections between members; null: they are not encrypted. */
   readonly tls: TlsFiles | null;
   /** See `OpenReplicatedStoreOptions`. */
-  readonly fatalDamage?: StoreError | null;
-  /** See `OpenReplicatedStoreOptions.interrupted`. */
-  readonly interrupted?: AbortSignal;
+  readonly fatalError?: StoreError | null;
 }
 
 /**
@@ -63,6 +59,14 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
   }
   const { logger, clock, observer } = context;
   const { name, owner, heartbeatInterval, electionTimeout } = settings;
+  const beginning = beginningOf(settings);
+  if (
+    archiveTarget !== null &&
+    beginning.kind === 'alone' &&
+    (await createsStore(nodeFileSystem, settings.dataDirectory))
+  ) {
+    await awaitNewStoreCheck(settings, context);
+  }
   const [own, fallback] = memberAddresses(settings, context.tls?.shown?.chain[0]?.toLegacyObject() ?? null);
   const transport = hasPeerPort(settings) ? await listenForPeers(settings, own.peerAddress, context) : null;
   try {
@@ -73,9 +77,10 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       name,
       owner,
       transport,
-      fatalDamage: context.fatalDamage ?? null,
+      fatalError: context.fatalError ?? null,
       healsItself: settings.heal === 'rejoin',
-      beginning: beginningOf(settings),
+      beginning,
+      checkNewStore: () => checkNewStore(settings, context),
       peerAddress: transport === null ? '' : own.peerAddress,
       clientAddress: own.clientAddress,
       fallback,

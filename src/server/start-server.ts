@@ -5,6 +5,8 @@
  */
 import { formatSize } from '../config/size.ts';
 import { SERVING_MESSAGE } from '../lib/serving-message.ts';
+import { whenAborted } from '../lib/flow/abort.ts';
+import { ByteBudget } from '../lib/flow/byte-budget.ts';
 import { MiB } from '../lib/sizes.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { hasPeerPort } from '../config/advertised.ts';
@@ -47,7 +49,7 @@ import { LeaderContact } from './leader-contact.ts';
 import type { Stoppable } from './lifecycle.ts';
 import { openFilesMax, planDescriptors } from './resources/descriptor-plan.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
-import { refuseWithoutRoom } from './resources/room-for-append.ts';
+import { refuseTooLarge, refuseWithoutRoom } from './resources/room-for-append.ts';
 import { lendToCache } from './resources/cache-loan.ts';
 import { collectBuffers } from './resources/collect-buffers.ts';
 import { watchStalls } from '../telemetry/stall-watch.ts';
@@ -76,6 +78,7 @@ import { openServerTls } from './access/open-tls.ts';
 import type { ServerTls } from './access/open-tls.ts';
 import { Readiness } from './readiness.ts';
 import { reportInherited } from './report-inherited.ts';
+import { watchRequirement } from './access/remembered-authentication.ts';
 import { reportRisks } from './access/report-risks.ts';
 import { stopParts } from './stop-parts.ts';
 import type { StartedParts } from './stop-parts.ts';
@@ -83,6 +86,8 @@ import { countWorkers, planWorkers } from './worker-plan.ts';
 
 /** This many more groups in flight cover a round trip of 400 ms, and fill half of Raft's window. */
 const EXTRA_GROUPS_MAX = 128;
+/** Consumer groups and projections get at most this part of the memory for responses. */
+const JOBS_PART = 1 / 2;
 
 /** The process-wide parts that a server uses. */
 export interface ServerContext {
@@ -97,7 +102,7 @@ export interface ServerContext {
   /** Called with a broken invariant; must end the process. */
   readonly onFatal: (error: unknown) => void;
   /** See `OpenReplicatedStoreOptions`. */
-  readonly fatalDamage?: StoreError | null;
+  readonly fatalError?: StoreError | null;
 }
 
 /**
@@ -106,6 +111,11 @@ export interface ServerContext {
  * Rejects with an error that `describeFailure` can explain.
  */
 export async function startServer(settings: Settings, context: ServerContext): Promise<Stoppable> {
+  return (await tryStart(settings, context)) ?? startServer({ ...settings, authentication: true }, context);
+}
+
+/** Resolves to null, with everything stopped, if the store needs authentication that is not set. */
+async function tryStart(settings: Settings, context: ServerContext): Promise<Stoppable | null> {
   const { logger, clock } = context;
   const startedAt = clock.monotonicMillis();
   const label = leaderLabel(settings, context);
@@ -140,6 +150,13 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const member = { audit, tls: tls.members, observer: createClusterMetrics(registry) };
     const node = await openMember(settings, { ...context, ...member, descriptors, memory, accounts, readiness });
     started.node = node;
+    const requirement = await watchRequirement(settings, node, context);
+    started.requirement = requirement;
+    if (requirement?.found.aborted === true) {
+      readiness.stop('starting');
+      await stopParts(started, clock, 0);
+      return null;
+    }
     registry.addSource('store_', () => node.store.gauges());
 
     // The gRPC server and TLS keep the system clock, because their libraries use it too.
@@ -159,17 +176,12 @@ export async function startServer(settings: Settings, context: ServerContext): P
     if (settings.web !== 'off') groups.sampleLag();
     const backups = openBackups(settings, { ...checked, node, pipeline, contact, memory, accounts, registry });
     started.backups = backups;
-    const job = { pipeline, store: node.store, leadership: node.admin, access, clock, logger };
-    const projections = new Projections({
-      ...job,
-      ...memoryOfProjections(settings, memory),
-      budget: accounts.projections,
-    });
+    const projections = openProjections(settings, checked, { pipeline, node, registry, memory, accounts, access });
     started.projections = projections;
-    createProjectionMetrics(registry, () => projections.measure());
 
     const served = { pipeline, groups, projections, node, tls, access, risks, backups, readiness };
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
+    requirement?.guard(grpc.handlers.context);
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
     started.grpc = grpc;
@@ -190,6 +202,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
       removed: node.removed,
       discarded: node.discarded,
       writable: node.writable,
+      secured: requirement === null ? undefined : whenAborted(requirement.found),
       hasOtherVoters: () => hasOtherVoters(settings, node),
       reload: () => tls.reload(),
       stop: () => {
@@ -241,8 +254,11 @@ function openPipeline(
   createCacheMetrics(registry, node.store.cacheEvents(accounts.eventCache));
   createIndexMetrics(registry, node.store, clock);
   node.store.limitLoads(accounts.loads);
+  const storeReads = meterReads(node.store, accounts.responses, clock, memory.fetches);
+  const jobShare = new ByteBudget('reads of jobs', Math.floor(memory.responses * JOBS_PART));
   return createPipeline(node.store, {
-    storeReads: meterReads(node.store, accounts.responses, clock, memory.fetches),
+    storeReads,
+    jobReads: meterReads(storeReads, jobShare, clock, memory.fetches),
     clock,
     contact,
     logger,
@@ -277,13 +293,14 @@ function openGroups(
   const webhooks = openWebhooks(settings, { clock, logger, environment, registry, access, store: pipeline });
   const memory = accounts.consumerGroups;
   const groups = new ConsumerGroups({
-    pipeline,
+    pipeline: pipeline.forJobs,
     store: node.store,
     leadership: node.admin,
     clock,
     logger,
     memory,
     webhooks,
+    creators: access,
   });
   createGroupMetrics(registry, async () =>
     (await groups.measure()).map(({ definition, consumers, ...numbers }) => ({
@@ -293,6 +310,23 @@ function openGroups(
     })),
   );
   return groups;
+}
+
+/** Creates the server projections, with their metrics. */
+function openProjections(
+  settings: Settings,
+  { clock, logger }: ServerContext,
+  parts: Pick<GrpcParts, 'pipeline' | 'node' | 'registry' | 'memory' | 'accounts' | 'access'>,
+): Projections {
+  const { pipeline, node, registry, memory, accounts, access } = parts;
+  const job = { pipeline: pipeline.forJobs, store: node.store, leadership: node.admin, access, clock, logger };
+  const projections = new Projections({
+    ...job,
+    ...memoryOfProjections(settings, memory),
+    budget: accounts.projections,
+  });
+  createProjectionMetrics(registry, () => projections.measure());
+  return projections;
 }
 
 interface GrpcParts {
@@ -393,7 +427,8 @@ function fixedParts({ workers, archiveTo }: Settings, total: number): [number, k
 /** An archiver writes to a directory through a child process. */
 function roomCheck(settings: Settings, { total }: MemoryPlan): (bytes: number) => ReturnType<typeof refuseWithoutRoom> {
   const [, target] = fixedParts(settings, total);
-  return (bytes) => refuseWithoutRoom(bytes, target === 'directory' ? TARGET_BYTES.directory : 0);
+  const childBytes = target === 'directory' ? TARGET_BYTES.directory : 0;
+  return (bytes) => refuseTooLarge(bytes, total) ?? refuseWithoutRoom(bytes, childBytes);
 }
 
 /** Plans the file descriptors. Throws when the limit on open files is too low to serve. */

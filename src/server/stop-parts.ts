@@ -11,6 +11,7 @@ import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import type { ServerTls } from './access/open-tls.ts';
+import type { RequirementWatch } from './access/remembered-authentication.ts';
 import type { LeaderLabel } from './kubernetes/leader-label.ts';
 import type { MonitoringServer } from './monitoring-server.ts';
 import type { ServedBackups } from './open-backups.ts';
@@ -20,6 +21,7 @@ export interface StartedParts {
   stopCollecting?: () => void;
   stopLending?: () => void;
   stopWatching?: () => void;
+  requirement?: RequirementWatch | null;
   stopMarking?: () => void;
   stopTruncatingAudit?: () => void;
   stopNoting?: () => Promise<void>;
@@ -68,6 +70,7 @@ export async function stopParts(
     () => access?.audit.stop(),
     () => access?.trail.flush(left()),
     () => access?.stop(),
+    () => parts.requirement?.stop(),
     () => pipeline?.stop(),
     () => parts.stopNoting?.(),
     () => node?.close(),

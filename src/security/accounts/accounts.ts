@@ -10,17 +10,17 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { AppendResult, StreamAppend } from '../../domain/append.ts';
-import { isStoreError } from '../../domain/errors.ts';
+import { isStoreError, notServing } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateCount, validateText } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
 import type { ServerClock } from '../../lib/checked-clock.ts';
+import { CLOCKS_DISAGREE, doubtMicros, earliestMicros } from '../../lib/checked-clock.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../../pipeline/system/system-stream.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { ACCESS_STREAMS, encodeChange, isAction, streamOf } from '../access-events.ts';
+import { ACCESS_STREAMS, encodeChange, streamOf } from '../access-events.ts';
 import type { AccessChange, AccessStream, StoredToken, StoredUser } from '../access-events.ts';
 import { hashOfToken, TOKEN_PREFIX } from '../authentication/authenticator.ts';
 import { isKurrentHash, kurrentHash } from '../authentication/kurrent-hash.ts';
@@ -29,12 +29,14 @@ import { isView } from '../default-acl.ts';
 import { isBuiltIn } from '../directory.ts';
 import type { AccessDirectory } from '../directory.ts';
 import { checkView, readDefaultAcl } from './default-acl-document.ts';
+import { readGrants, refuseLimitedClusterActions } from './check-grants.ts';
+import type { GrantRequest } from './check-grants.ts';
 import { refuseLockout } from './lockout.ts';
 import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
 import { declarerOf } from '../ownership-records.ts';
-import { ACTIONS, ADMINISTRATOR } from '../role.ts';
-import type { AccessAction, StoredRole } from '../role.ts';
+import { ADMINISTRATOR } from '../role.ts';
+import type { StoredRole } from '../role.ts';
 
 export interface AccountParts {
   readonly pipeline: Pick<CallerPipeline, 'append'>;
@@ -64,10 +66,10 @@ export interface ImportedUser extends Pick<StoredUser, 'name' | 'roles'> {
   readonly disabled: boolean;
 }
 
-/** Grants as requested, with actions that may not exist. */
+/** A role as requested. */
 export interface RoleRequest {
   readonly name: string;
-  readonly grants: readonly { readonly actions: readonly string[]; readonly streams: string }[];
+  readonly grants: readonly GrantRequest[];
 }
 
 /** A part of the default ACL, in the form that KurrentDB keeps. */
@@ -210,16 +212,11 @@ export class Accounts {
   async setRole({ name, grants }: RoleRequest, by: string | null, signal: AbortSignal): Promise<void> {
     checkName(name, 'name');
     checkNotBuiltIn(name);
-    validateCount(grants.length, 0, limits.grantsPerRole, 'grants', () => 'grants');
-    const value: StoredRole = {
-      name,
-      grants: grants.map(({ actions, streams }, i) => {
-        checkPattern(streams, `grants[${i}].streams`);
-        return { actions: [...new Set(actions.map((action) => checkAction(action, `grants[${i}].actions`)))], streams };
-      }),
-    };
-    await this.#change(by, signal, ({ roles }) => {
-      if (!roles.some((role) => role.name === name)) checkRoom(roles.length, limits.roles, 'roles');
+    const value: StoredRole = { name, grants: readGrants(grants) };
+    await this.#change(by, signal, (directory) => {
+      const known = directory.role(name);
+      if (known === null) checkRoom(directory.roles.length, limits.roles, 'roles');
+      refuseLimitedClusterActions(value, known);
       return [{ kind: 'role', value }];
     });
   }
@@ -271,7 +268,7 @@ export class Accounts {
   ): Promise<CreatedToken> {
     const { user, description, validMillis } = request;
     validateText(description, 0, limits.tokenDescriptionBytes, () => 'description');
-    const now = this.#parts.clock.nowMicros();
+    const now = this.#timeOfIssue(0);
     const created = newToken({ user, description, expiresAt: now + validMillis * 1000 });
     await this.#change(by, signal, (directory) => {
       if (directory.user(user) === null) throw invalidArgument('user', `there is no user "${user}"`);
@@ -287,7 +284,8 @@ export class Accounts {
   /** Creates a sign-in token for a caller who has a password or a token. */
   async signIn(caller: Caller, signal: AbortSignal): Promise<CreatedToken> {
     const { user } = caller;
-    const now = this.#parts.clock.nowMicros();
+    // A sign-in that ends too early does no harm, unless it has ended already.
+    const now = this.#timeOfIssue(SIGN_IN_MILLIS * 1000);
     const expiresAt = Math.min(caller.expiresAt, now + SIGN_IN_MILLIS * 1000);
     const created = newToken({ user, description: 'sign-in', expiresAt });
     await this.#change(user, signal, (directory) => {
@@ -304,6 +302,13 @@ export class Accounts {
     return this.#change(user, signal, (directory) => {
       return by === 'token' && directory.token(id)?.parent !== undefined ? [revocation({ id })] : [];
     });
+  }
+
+  /** Throws if the clocks of the voters leave the time open by more than `toleranceMicros`. */
+  #timeOfIssue(toleranceMicros: number): number {
+    const { clock } = this.#parts;
+    if (doubtMicros(clock) <= toleranceMicros) return earliestMicros(clock);
+    throw notServing(`a new token would get a wrong expiry, because ${CLOCKS_DISAGREE}`);
   }
 
   /** Gives a token that was issued during a jump its true expiry when the clock returns. */
@@ -384,7 +389,8 @@ export function checkUserChange({ name, password, roles = [] }: UserChange, minP
 
 function checkRoles(roles: readonly string[], known: StoredUser | null, directory: AccessDirectory): void {
   const names = directory.roles.map(({ name }) => name);
-  const at = roles.findIndex((role) => !names.includes(role) && known?.roles.includes(role) !== true);
+  const existing = new Set(names);
+  const at = roles.findIndex((role) => !existing.has(role) && known?.roles.includes(role) !== true);
   if (at < 0) return;
   const listed = names.length > ROLES_LISTED_MAX ? [...names.slice(0, ROLES_LISTED_MAX), '…'] : names;
   const allowed = `${listed.join(', ')}; create other roles first (graveyar roles set)`;
@@ -440,21 +446,6 @@ function checkName(name: string, field: string): void {
 
 function checkNotBuiltIn(name: string): void {
   if (isBuiltIn(name)) throw invalidArgument('name', `"${name}" is a built-in role, which cannot be changed`);
-}
-
-/** A grant for system streams would have no effect, and its owner would rely on it. */
-function checkPattern(pattern: string, field: string): void {
-  validateText(pattern, 1, limits.streamIdBytes, () => field);
-  if (isSystemStream(pattern))
-    throw invalidArgument(field, 'names system streams', 'streams that are no system streams');
-  if (pattern.slice(0, -1).includes('*')) {
-    throw invalidArgument(field, 'has a "*" before its end', 'a stream id, or the beginning of ids and "*"');
-  }
-}
-
-function checkAction(action: string, field: string): AccessAction {
-  if (isAction(action)) return action;
-  throw invalidArgument(field, `has an unknown action "${action}"`, ACTIONS.join(', '));
 }
 
 function checkRoom(count: number, max: number, what: string): void {

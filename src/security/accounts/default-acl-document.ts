@@ -26,6 +26,21 @@ export function readDefaultAcl(stream: string, document: Uint8Array): DefaultAcl
   return { entries, isComplete: false };
 }
 
+/**
+ * Throws INVALID_ARGUMENT if a document leaves out what would then admit every user. Only
+ * KurrentDB's API accepts that.
+ */
+export function refuseOmissions(stream: string, document: Uint8Array): void {
+  if (stream !== SETTINGS) return;
+  // A misspelt list gets the more precise error.
+  readDefaultAcl(stream, document);
+  const members = readDocument(new TextDecoder().decode(document), stream);
+  const missing = Object.values(ACL_MEMBERS).filter((member) => !Object.hasOwn(members[USER_STREAMS] ?? {}, member));
+  if (missing.length === 0) return;
+  const allowed = `all five lists, with [] for only administrators, and "${EVERYBODY}" for every user`;
+  throw invalidArgument(USER_STREAMS, `lacks ${missing.join(', ')}`, allowed);
+}
+
 /** Throws INVALID_ARGUMENT unless the stream is a view. `others` begins the list of valid names. */
 export function checkView(stream: string, others = ''): void {
   validateStreamId(stream, () => 'stream');

@@ -46,8 +46,8 @@ export class FirstAdministrator {
     this.#parts = parts;
   }
 
-  /** Tries until the store has a user. Never rejects. */
-  async create(users: SystemStream): Promise<void> {
+  /** Tries, once `mayBegin` has resolved, until the store has a user. Never rejects. */
+  async create(users: SystemStream, mayBegin: Promise<void> | null): Promise<void> {
     const { pipeline, directory, hasher, clock, logger, password, joins } = this.#parts;
     const { signal } = this.#stopped;
     try {
@@ -73,6 +73,7 @@ export class FirstAdministrator {
         directory.fold({ kind: 'user', value: user });
       }
       const task = { task: 'create the first administrator', clock, logger, signal, pauseMillis: RETRY_MILLIS };
+      await mayBegin;
       await keepTrying(task, () => this.#untilCreated(user, users));
     } catch (error) {
       if (!signal.aborted) logger.error('the first administrator could not be created', { error });

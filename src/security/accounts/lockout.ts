@@ -20,7 +20,10 @@ interface Everybody {
  * and tokens expire. In a store without administrators, the same holds for the action `users`.
  */
 export function refuseLockout(directory: AccessDirectory, change: AccessChange, by: string | null): void {
-  if (change.kind === 'token' || change.kind === 'token-revoked' || change.kind === 'role-defaults') return;
+  if (change.kind === 'token' || change.kind === 'token-revoked') return;
+  if (change.kind === 'role-defaults' || change.kind === 'roles-enforced') return;
+  // A new user takes no right from anybody, and the check below reads all users and roles.
+  if (change.kind === 'user' && directory.user(change.value.name) === null) return;
   const hasAdministrator = administrators(directory).some(isEnabled);
   const holders = hasAdministrator ? administrators : managers;
   const before = holders(directory).filter(isEnabled);

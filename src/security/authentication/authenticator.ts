@@ -6,6 +6,7 @@
  */
 import { hash } from 'node:crypto';
 import { unauthenticated } from '../../domain/errors.ts';
+import { latestMicros } from '../../lib/checked-clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { isOrphan } from '../accounts/sign-in.ts';
 import type { Caller, CallerCredentials } from '../caller.ts';
@@ -84,11 +85,14 @@ export class Authenticator {
     return by === 'certificate' || this.#isValidToken(proof);
   }
 
-  #byCertificate({ certificateNames, ignoredNames, address }: CallerCredentials): Caller {
+  #byCertificate({ certificateNames, certificateEnd, ignoredNames, address }: CallerCredentials): Caller {
     const names = certificateNames();
     const user = names.find((name) => this.#directory.user(name) !== null);
     if (user !== undefined) {
       this.#refuseDisabled(user);
+      // TLS has only the system clock, which may be behind.
+      if ((certificateEnd?.() ?? Infinity) < latestMicros(this.#clock))
+        throw unauthenticated('the client certificate has expired');
       return { user, by: 'certificate', proof: '', expiresAt: Infinity, address };
     }
     if (names.length === 0) throw unauthenticated(NO_CREDENTIALS);
@@ -128,7 +132,7 @@ export class Authenticator {
 
   #isValidToken(id: string): boolean {
     const token = this.#directory.token(id);
-    return token !== null && token.expiresAt > this.#clock.nowMicros() && !isOrphan(token, this.#directory);
+    return token !== null && token.expiresAt > latestMicros(this.#clock) && !isOrphan(token, this.#directory);
   }
 }
 

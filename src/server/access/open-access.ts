@@ -50,8 +50,6 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
   const auditStream = retentionMillis === 0 ? null : { retentionMillis, ...wayToLeader(node, audit) };
   const limits = openLimits(settings, registry, clock);
   const hasher = new PasswordHasher();
-  const help = 'Appends whose condition ignored a matching event, because an ACL hides that event from the caller.';
-  const ignored = registry.fastNumber('counter', 'hidden_matches_ignored_total', help).add({});
   const access = new AccessControl({
     pipeline,
     clock,
@@ -66,14 +64,12 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
     isCopying: () => isCopying(node),
     operatorToken,
     required,
+    leads: () => node.admin.leader().self,
     auditScope,
     auditStream,
     limits,
     jwt: jwtOptions(settings),
     trustedProxies: settings.trustedProxies ?? [],
-    countIgnoredMatch: () => {
-      ignored.value += 1;
-    },
   });
   if (!required) access.stopped.addEventListener('abort', warnOfAcls(parts));
   audit.access = access;

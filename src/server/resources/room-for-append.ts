@@ -2,11 +2,14 @@
  * Refuses a large append whose copies would get the process killed. The accounts cannot prevent
  * that, because the allocator keeps memory that earlier calls have released.
  *
- * Invariant: only the real limit of a container counts, so a server without one refuses nothing.
+ * Invariant: only the real limit of a container counts as free memory.
  */
+import { TAG_OVERHEAD } from '../../domain/append-size.ts';
 import { StoreError } from '../../domain/errors.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { anonymousMemory, limitWatch } from './available.ts';
+import { MEMORY_LIMIT_MIN } from './memory-plan.ts';
 
 /** Smaller appends do not pay for a look at the memory. */
 export const CHECKED_BYTES_MIN = 2 * MiB;
@@ -15,6 +18,24 @@ const COPIES = 4;
 /** The kernel charges the container for sockets and page tables too. */
 const KERNEL_BYTES = 16 * MiB;
 const currentLimit = limitWatch();
+
+/**
+ * Returns the most memory that one append may take. With 1 GiB, it exceeds what the limits allow.
+ */
+export function appendMemoryMax(total: number): number {
+  return (Math.max(total, MEMORY_LIMIT_MIN) - 96 * MiB) / 7;
+}
+
+/**
+ * Returns INVALID_ARGUMENT if a server with `total` bytes can never take an append of this size.
+ * This also protects the followers, which cannot refuse an entry.
+ */
+export function refuseTooLarge(bytes: number, total: number): StoreError | null {
+  const max = appendMemoryMax(total);
+  if (bytes <= max) return null;
+  const problem = `need ${Math.ceil(bytes / MiB)} MiB, if each tag counts ${TAG_OVERHEAD} bytes more than its length`;
+  return invalidArgument('events', problem, `${Math.floor(max / MiB)} MiB with this server's memory; split the append`);
+}
 
 /**
  * Returns OVERLOADED if an append of this size does not fit now, and otherwise null. `childBytes`

@@ -157,6 +157,28 @@ describe('a consumer group', () => {
 describe('a consumer group that a user creates', () => {
   const ALL: Grant = { actions: ['read', 'group-admin'], streams: '*' };
 
+  it('delivers what a later role lets the user read, also after a seek to a time', async () => {
+    const { admin, user } = await scene();
+    const ann = await user('ann', ALL);
+    await admin.setStreamMetadata('invoices', { acl: { read: ['finance'] } });
+    await admin.append('invoices', [EVENT]);
+    await ann.groups.create('g', { settings: { strategy: 'single', inFlightMax: 1 } });
+    await admin.append('open', [EVENT]);
+    expect((await ann.groups.get('g')).lagEvents).toBe(1);
+    const { streams } = consume(ann, 'g');
+    await eventually('the open event', () => streams.length === 1);
+
+    await admin.access.setRole('finance', []);
+    const { roles = [] } = (await admin.access.users()).find(({ name }) => name === 'ann') ?? {};
+    await admin.access.setUser('ann', { roles: [...roles, 'finance'] });
+    await admin.append('invoices', [EVENT]);
+    await eventually('the new invoice', () => streams.length === 2);
+    expect(streams).toEqual(['open', 'invoices']);
+    await ann.groups.seek('g', { after: new Date(1) });
+    await eventually('the skipped invoice', () => streams.length === 5);
+    expect(streams.slice(2)).toEqual(['invoices', 'open', 'invoices']);
+  });
+
   it('leaves out the streams that ACLs hide from the user, and keeps delivering', async () => {
     const { admin, user } = await scene();
     const ann = await user('ann', ALL);

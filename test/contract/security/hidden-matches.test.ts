@@ -1,5 +1,5 @@
 // Conditions that match events in a stream that an ACL hides from the caller.
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { PermissionDeniedError } from '../../../src/client/index.ts';
 import { loggerInto } from '../../support/cluster/local-servers.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
@@ -11,8 +11,7 @@ const ANN = { username: 'ann', password: 'password 1' };
 /** The type `taken` is in two hidden streams. Ann has `match-hidden` on `streams`, if given. */
 async function scene(streams?: string) {
   const lines: string[] = [];
-  const counted = vi.fn();
-  const service = await startSecured({}, { logger: loggerInto(lines), countIgnoredMatch: counted });
+  const service = await startSecured({}, { logger: loggerInto(lines) });
   const admin = service.as();
   await admin.access.setRole('unique', streams === undefined ? [] : [{ actions: ['match-hidden'], streams }]);
   await admin.access.setUser('ann', { password: ANN.password, roles: ['writer', 'unique'] });
@@ -25,12 +24,11 @@ async function scene(streams?: string) {
     ann.transaction([{ streamId: 'user-3', events: [{ type: 'own' }] }], {
       condition: { query: { items: [{ types: [type], tags: [] }] }, afterPosition },
     });
-  const warnings = () => lines.filter((line) => line.startsWith('a condition ignored'));
-  return { service, admin, ann, unless, warnings, counted, lines };
+  return { service, admin, ann, unless, lines };
 }
 
-it('fail with the grant, and reveal neither the stream nor the position', async () => {
-  const { admin, ann, unless, counted } = await scene('user-*');
+it.each([undefined, 'other-*'])('fail with a grant on %s, and reveal neither stream nor position', async (streams) => {
+  const { admin, ann, unless } = await scene(streams);
   const query = { items: [{ types: ['taken'], tags: [] }] };
   expect(await ann.readAll({ filter: { kind: 'query', query } }).toArray()).toEqual([]);
   await expect(ann.readStream('user-1').toArray()).rejects.toThrow(PermissionDeniedError);
@@ -43,11 +41,10 @@ it('fail with the grant, and reveal neither the stream nor the position', async 
   await expect(unless('taken', lastPosition - 1)).rejects.toMatchObject(failure);
   // Ann cannot have seen these events, whatever she has read.
   await expect(unless('taken', lastPosition)).rejects.toMatchObject({ ...failure, afterPosition: lastPosition });
-  expect(counted).not.toHaveBeenCalled();
 });
 
 it('reveal no more over HTTP', async () => {
-  const { port } = await webOfTest((await scene('*')).service);
+  const { port } = await webOfTest((await scene()).service);
   const appends = [{ streamId: 'user-3', events: [{ type: 'own' }] }];
   const body = JSON.stringify({ appends, condition: { query: { items: [{ types: ['taken'] }] } } });
   const url = `http://127.0.0.1:${port}/api/v1/transactions`;
@@ -56,34 +53,35 @@ it('reveal no more over HTTP', async () => {
 });
 
 it('still name a visible match, and never see system streams', async () => {
-  const { admin, unless, counted } = await scene('*');
+  const { admin, unless } = await scene();
   const { lastPosition: position } = await admin.append('user-4', [{ type: 'open' }]);
   await expect(unless('open')).rejects.toMatchObject({ position, hidden: false });
   await unless('open', position);
   await unless('$user', position);
   await unless('$user');
-  expect(counted).not.toHaveBeenCalled();
 });
 
-it.each([undefined, 'other-*'])('pass with a grant on %s, and the operator is told', async (streams) => {
-  const { unless, warnings, counted } = await scene(streams);
+it('are in the audit, with their stream', async () => {
+  const { unless, lines } = await scene();
+  const audited = () => lines.filter((line) => line.includes('which has failed a condition'));
   await unless('free');
-  expect(warnings()).toEqual([]);
-  await unless('taken');
-  expect(warnings()).toEqual([expect.stringMatching(/"user":"ann","stream":"user-1".*match-hidden/)]);
-  expect(counted).toHaveBeenCalledOnce();
+  expect(audited()).toEqual([]);
+  await expect(unless('taken')).rejects.toMatchObject({ hidden: true });
+  expect(audited()).toEqual([expect.stringMatching(/"user":"ann".*user-1/)]);
 });
 
-it.each([
-  ['user-*', /an event that you may not read/],
-  [undefined, /appended/],
-])('count for a condition on every event only with a grant: %s', async (streams, outcome) => {
-  const { ann } = await scene(streams);
-  const read = ann.readAll({ reportPosition: true });
-  expect(await read.toArray()).toEqual([]);
-  const condition = { all: true, afterPosition: read.examinedPosition } as const;
-  const append = ann.transaction([{ streamId: 'user-3', events: [{ type: 'own' }] }], { condition });
-  expect(await append.then(() => 'appended', String)).toMatch(outcome);
+it('fail a condition on every event only if they come after its position', async () => {
+  const { admin, ann } = await scene();
+  const attempt = async (between: () => Promise<unknown>): Promise<string> => {
+    const read = ann.readAll({ reportPosition: true });
+    await read.toArray();
+    await between();
+    const condition = { all: true, afterPosition: read.examinedPosition } as const;
+    const append = ann.transaction([{ streamId: 'user-3', events: [{ type: 'own' }] }], { condition });
+    return append.then(() => 'appended', String);
+  };
+  expect(await attempt(() => admin.append('user-1', [{ type: 'late' }]))).toMatch(/an event that you may not read/);
+  expect(await attempt(() => Promise.resolve())).toBe('appended');
 });
 
 describe('a condition on a field', () => {
@@ -107,24 +105,37 @@ describe('a condition on a field', () => {
     return { ...parts, outcome, lastPosition };
   }
 
-  it('ignores a hidden match without a grant, and logs no value', async () => {
-    const { outcome, warnings, ann, lines } = await fieldScene();
-    expect(await outcome(SECRET)).toBe('appended');
-    expect(warnings()).toEqual([expect.stringContaining('the action match-hidden-fields')]);
-    const query = { items: [{ data: { key: 'email', value: SECRET } }] };
-    expect(await ann.readAll({ filter: { kind: 'query', query } }).toArray()).toEqual([]);
+  it.each([[[]], [['match-hidden on *']]])('is refused alike for any value without its action: %j', async (grants) => {
+    const { outcome, lines } = await fieldScene(...grants);
+    expect(await outcome(SECRET)).toMatch(/^PermissionDenied.*"match-hidden-fields on \*"/);
+    expect(await outcome('free')).toBe(await outcome(SECRET));
     expect(lines.join()).not.toContain(SECRET);
   });
 
-  it.each([[[]], [['match-hidden-fields on user-1*']]])(
-    'is refused alike for any value where only match-hidden is granted: %j',
-    async (more) => {
-      const { outcome, unless } = await fieldScene('match-hidden on user-*', ...more);
-      expect(await outcome(SECRET)).toMatch(/^PermissionDenied.*add the grant "match-hidden-fields on user-\*"/);
-      expect(await outcome('free')).toBe(await outcome(SECRET));
-      await expect(unless('taken')).rejects.toMatchObject({ hidden: true });
-    },
-  );
+  it('is refused before the store has an ACL', async () => {
+    const service = await startSecured();
+    await service.as().access.setUser('ann', { password: ANN.password, roles: ['writer'] });
+    const condition = { query: { items: [{ data: { key: 'email', value: SECRET } }] } };
+    const append = service.as(ANN).transaction([{ streamId: 'user-1', events: [{ type: 'own' }] }], { condition });
+    await expect(append).rejects.toThrow('match-hidden-fields');
+  });
+
+  it('reveals no content outside its grant, where an item without fields still counts', async () => {
+    const { outcome, admin, ann } = await fieldScene('match-hidden-fields on other-*');
+    const { lastPosition } = await admin.append('user-1', [{ type: 'late' }]);
+    for (const afterPosition of [null, lastPosition]) {
+      expect(await outcome(SECRET, afterPosition)).toBe('appended');
+      const mixed = (type: string) =>
+        ann.transaction([{ streamId: 'user-3', events: [{ type: 'own' }] }], {
+          condition: {
+            query: { items: [{ data: { key: 'email', value: SECRET } }, { types: [type] }] },
+            afterPosition,
+          },
+        });
+      await mixed('free');
+      await expect(mixed('late')).rejects.toMatchObject({ hidden: true });
+    }
+  });
 
   it.each([[[]], [['match-hidden on user-*']]])('counts a hidden match with its own action: %j', async (more) => {
     const { outcome, lastPosition } = await fieldScene('match-hidden-fields on *', ...more);

@@ -93,6 +93,7 @@ const GROUPS: Record<keyof typeof ConsumerGroupsService, string> = {
   removeWebhook: 'd d d d d a d a',
   createGroup: 'd d d d d a d a',
   updateGroup: 'd d d d d a d a',
+  addGroupTypes: 'd d d d d a d a',
   deleteGroup: 'd d d d d a d a',
   getGroup: 'd d d d d a d a',
   listGroups: 'd d d d d a d a',
@@ -112,6 +113,7 @@ const GROUPS: Record<keyof typeof ConsumerGroupsService, string> = {
 const PROJECTIONS: Record<keyof typeof ProjectionsService, string> = {
   createProjection: 'd d d d d a d a',
   updateProjection: 'd d d d d a d a',
+  ensureProjection: 'd d d d d a d a',
   replaceProjection: 'd d d d d a d a',
   tryProjection: 'd d d d d a d a',
   startProjection: 'd d d d d a d a',

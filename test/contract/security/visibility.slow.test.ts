@@ -102,7 +102,7 @@ describe('what a caller may not read', () => {
     expect(await listed(admin, 10)).toEqual(['foreign-1', 'foreign-2', 'own-1', 'own-2', 'own-3', 'own-4', 'own-5']);
   });
 
-  it('does not fail a condition if an ACL hides it or it is in a system stream', async () => {
+  it('does not fail a condition if it is in a system stream', async () => {
     const { ann, admin } = await scene();
     await admin.access.setUser('ann', { roles: ['writer'] });
     const parts = [{ streamId: 'own-1', events: [{ type: 'own' }] }];
@@ -111,30 +111,22 @@ describe('what a caller may not read', () => {
     const [user] = await admin.readStream('$users').toArray();
     await unless(ann, user?.type ?? '');
     await expect(unless(admin, user?.type ?? '')).rejects.toThrow(AppendConditionFailedError);
-
-    await admin.setStreamMetadata('hidden', { acl: { read: [] } });
-    // Begins to keep the newest events in memory.
-    await unless(ann, 'secret');
-    await admin.append('hidden', [{ type: 'secret' }]);
-    await unless(ann, 'secret');
-    await expect(unless(admin, 'secret')).rejects.toThrow(AppendConditionFailedError);
-    const { firstPosition } = await admin.append('foreign-1', [{ type: 'secret' }]);
-    await admin.append('hidden', [{ type: 'secret' }]);
-    await expect(unless(ann, 'secret')).rejects.toMatchObject({ position: firstPosition });
   });
 
-  it('does not delay a condition for as long as such events are appended', async () => {
+  it('does not delay a condition that ignores it, for as long as such events are appended', async () => {
     const { ann, admin, pipeline } = await scene();
-    await admin.access.setUser('ann', { roles: ['writer'] });
+    await admin.access.setRole('own-fields', [{ actions: ['match-hidden-fields'], streams: 'own-*' }]);
+    await admin.access.setUser('ann', { roles: ['writer', 'own-fields'] });
     await admin.setStreamMetadata('hidden', { acl: { read: [] } });
-    await admin.append('hidden', [{ type: 'secret' }]);
+    const secret = { type: 'secret', data: { key: 'value' } };
+    await admin.append('hidden', [secret]);
     const lookUp = pipeline.acls.of.bind(pipeline.acls);
     vi.spyOn(pipeline.acls, 'of').mockImplementation(async (streamId) => {
       // Each search of the store is overtaken by a newer match.
-      if (streamId === 'hidden') await admin.append('hidden', [{ type: 'secret' }]);
+      if (streamId === 'hidden') await admin.append('hidden', [secret]);
       return lookUp(streamId);
     });
-    const condition = { query: { items: [{ types: ['secret'], tags: [] }] } };
+    const condition = { query: { items: [{ types: ['secret'], data: { key: 'key', value: 'value' } }] } };
     expect(await ann.transaction([{ streamId: 'own-1', events: [EVENT] }], { condition })).toBeDefined();
   });
 });

@@ -154,15 +154,16 @@ describe('$settings', () => {
     expect(audit).toContainEqual(expect.objectContaining({ user: 'admin', target: 'default ACL $settings' }));
   });
 
-  it('lets a condition count only what the user may read', async () => {
+  it('lets a condition count what the user may not read', async () => {
     const { ann, write } = await scene();
     await write('$settings', {});
     const unless = (type: string): Promise<unknown> =>
       ann.transaction([{ streamId: 'notes', events: [{ type: 'Noted' }] }], {
         condition: { query: { items: [{ types: [type], tags: [] }] }, afterPosition: null },
       });
-    await unless('any');
-    await expect(unless('Placed')).rejects.toMatchObject({ code: 'APPEND_CONDITION_FAILED' });
+    await unless('free');
+    await expect(unless('any')).rejects.toMatchObject({ hidden: true });
+    await expect(unless('Placed')).rejects.toMatchObject({ code: 'APPEND_CONDITION_FAILED', hidden: false });
   });
 });
 
@@ -219,7 +220,7 @@ describe("an ACL from KurrentDB's API", () => {
   it.each<[string, (on: Scene) => Promise<unknown>]>([
     ['that API', ({ write }) => write('$$orders-1', {})],
     ['the name of the default', ({ write }) => write('$$orders-1', { $acl: '$userStreamAcl' })],
-    ['our own API', ({ admin }) => admin.setStreamMetadata('orders-1', { maxCount: 9 })],
+    ['our own API', ({ admin }) => admin.setStreamMetadata('orders-1', { acl: {} })],
   ])('leaves the snapshots when it is removed through %s', async (_, remove) => {
     const on = await scene();
     await on.admin.append(SNAPSHOTS, [snapshotOf(1)]);
@@ -317,11 +318,11 @@ describe('a consumer group', () => {
 
   it.each<[string, Readonly<Record<string, object>>, boolean]>([
     ['orders-', { $settings: { $userStreamAcl: CLOSED } }, false],
-    ['orders-', { $settings: { $userStreamAcl: { $r: 'bob' } } }, true],
+    ['orders-', { $settings: { $userStreamAcl: { ...CLOSED, $r: 'bob' } } }, true],
     ['orders-', { $settings: { $userStreamAcl: CLOSED }, '$ce-orders': { $acl: { $r: 'bob' } } }, true],
-    ['$bc-', { $settings: { $userStreamAcl: { $r: 'bob' } } }, false],
+    ['$bc-', { $settings: { $userStreamAcl: { ...CLOSED, $r: 'bob' } } }, false],
     ['orders', { $settings: { $userStreamAcl: CLOSED, $systemStreamAcl: { $r: 'bob' } } }, false],
-    ['orders', { $settings: { $systemStreamAcl: { $r: 'bob' } } }, true],
+    ['orders', { $settings: { $userStreamAcl: { ...CLOSED, $r: '$all' }, $systemStreamAcl: { $r: 'bob' } } }, true],
     ['orders', { $all: { $acl: { $r: 'bob' } } }, true],
   ])('of the prefix %s under %j is open to bob: %s', async (prefix, documents, isOpen) => {
     const { admin, bob } = await scene();

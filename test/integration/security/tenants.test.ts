@@ -5,7 +5,7 @@ import { Client, credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { ACL_MEMBERS } from '../../../src/domain/removal/metadata-document.ts';
-import { ACTIONS, CLUSTER_ACTIONS } from '../../../src/security/role.ts';
+import { ACTIONS, isClusterAction } from '../../../src/security/role.ts';
 import { LocalServer } from '../../support/cluster/local-servers.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { runs, seedsFor } from '../../support/runs.ts';
@@ -26,7 +26,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { ApiClient } from '../../support/web/api-client.ts';
 import { startReceiver } from '../../support/webhooks/webhook-scene.ts';
 
-const TENANT_ACTIONS = ACTIONS.filter((action) => !CLUSTER_ACTIONS.some((one) => one === action));
+const TENANT_ACTIONS = ACTIONS.filter((action) => !isClusterAction(action));
 const SEEDS = seedsFor(runs(3));
 /** These methods come last, in this order, so that the others still find something. */
 const LATE = [/Reset/, /Stop|Disable/, /Remove|Replay|Discard|Unpark/, /Erase/, /Delete/, /Tombstone/, /SignOut/];
@@ -84,7 +84,7 @@ async function setRandomRights(admin: GraveyarClient, random: SeededRandom): Pro
     for (const view of some([`$ce-${name}`, `$et-${name}-type1`])) {
       await admin.access.setDefaultAcl(view, JSON.stringify(random.chance(0.8) ? { $acl: { $r: readers() } } : {}));
     }
-    await admin.setStreamMetadata(`${name}-cart1`, random.chance(0.5) ? { acl: { read: readers() } } : {});
+    await admin.setStreamMetadata(`${name}-cart1`, { acl: random.chance(0.5) ? { read: readers() } : {} });
   }
 }
 

@@ -28,5 +28,6 @@ it('is right if the members ran meanwhile, and still ignores a clock that has ju
   expect(await append()).toEqual({ day: 40, position: 1 });
   await restartOn(400);
   await restartOn(400);
-  expect(await append()).toEqual({ day: 40, position: 2 });
+  // The mark of the doubt takes a position.
+  expect(await append()).toEqual({ day: 40, position: 3 });
 });

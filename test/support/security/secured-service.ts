@@ -59,7 +59,8 @@ export async function startSecured(
   };
   const parts = { pipeline, clock: systemClock, logger, required: true, adminPassword: ADMIN.password };
   const access = new AccessControl({ ...parts, hasher: fastHasher(), ...own });
-  const groups = options.groups ?? new ConsumerGroups({ pipeline, store, webhooks: webhooks(access) });
+  const groups =
+    options.groups ?? new ConsumerGroups({ pipeline, store, webhooks: webhooks(access), creators: access });
   const projections = new Projections({ ...parts, store, access, leadership: new InterruptedLeadership() });
   const indexes = new IndexCatalog(store, pipeline);
   const service = await startService({ pipeline, access, groups, projections, indexes, ...options });

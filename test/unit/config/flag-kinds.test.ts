@@ -19,7 +19,8 @@ const LISTS = names(`
   trusted-proxies type type-prefix type-regex web-hosts workload
   export:metadata query:metadata read:metadata tail:metadata text
   create:data create:metadata export:data query:data read:data tail:data
-  erase:data erase:metadata types:data types:metadata where where-metadata
+  erase:data erase:metadata types:data types:metadata where where-metadata erase:accept erasure:accept
+  erase:field erase:optional-field
 `);
 const ONLY_ONCE = /^(parked|replay|discard):(stream|type|reason)$/;
 const ONE_VALUE = names(`
@@ -28,11 +29,11 @@ const ONE_VALUE = names(`
   batch headers-file overlap receiver-ca requests secret-file url webhook webhook-key-file
   export:archive export:lineage import:type data-from delay within
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
-  archive-to as at at-least at-position audit audit-retention authentication await-import
+  archive-to as at at-least at-position audit audit-retention authentication await-import disable-authentication
   correlation-id emit-from event-cache-size event-id since store
   before buffer call-timeout change-timeout
   checkpoint-events checkpoint-interval cluster-id concurrency config connection-directory consumers content-type
-  kurrent-omit-caught-up add-stream-prefix array time-format
+  kurrent-omit-caught-up add-stream-prefix array time-format cql-accept-old-scylla
   cql-accept-unsynced cql-consistency cql-datacenter cql-keyspace cql-password-file cql-timeout cql-tls-authority
   cql-username create-keyspace custom data data-directory days description directory disk-reserve duration
   election-timeout event-bytes events exec exec-timeout expect first-retry format from from-time grace-period heal
@@ -68,7 +69,16 @@ function classOf(command: string, flag: string): string {
 /** Gives the flag twice, and tells whether its parser kept both values. */
 function behaviourOf(option: Option): string {
   if (option.parseArg === undefined) return option.variadic ? 'list' : 'one value';
-  const samples = [['1', '3'], ['1s', '3s'], ['1MiB', '3MiB'], ['a=b', 'c=d'], ['a:1', 'b:2'], option.argChoices ?? []];
+  const samples = [
+    ['1', '3'],
+    ['1s', '3s'],
+    ['1MiB', '3MiB'],
+    ['a=b', 'c=d'],
+    ['a:1', 'b:2'],
+    ['output:a', 'output:b'],
+    ['read on a', 'read on b'],
+    option.argChoices ?? [],
+  ];
   for (const [first = '', second = ''] of samples) {
     try {
       const value = option.parseArg<unknown>(second, option.parseArg<unknown>(first, option.defaultValue));

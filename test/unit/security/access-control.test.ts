@@ -20,9 +20,11 @@ const READ: StreamRead = {
 };
 const ANN: CallerCredentials = { authorization: null, address: 'a', certificateNames: () => ['ann'] };
 
-function open(store: Store, required: boolean, mayBootstrap = false): AccessControl {
+function open(store: Store, required: boolean, mayBootstrap = false, clock = systemClock): AccessControl {
   const pipeline = createPipeline(store);
-  const access = new AccessControl({ pipeline, clock: systemClock, logger: silentLogger, required, mayBootstrap });
+  // The members that require authentication are followers here.
+  const options = { pipeline, clock, logger: silentLogger, leads: () => false };
+  const access = new AccessControl({ ...options, required, mayBootstrap });
   onTestFinished(async () => {
     access.stop();
     await pipeline.stop();
@@ -67,6 +69,16 @@ it('a member that starts reads all roles before it admits a user', async () => {
     isLogged: false,
   });
   expect(caller.user).toBe('ann');
+});
+
+it('a certificate has expired if it has by the latest clock of a voter', async () => {
+  const now = systemClock.nowMicros();
+  const clock = { ...systemClock, doubt: { earliest: now, latest: now + 3600e6 } };
+  const access = open(await MemoryStore.open(), false, false, clock);
+  await access.accounts.setUser({ name: 'ann', password: undefined, roles: [] }, null, signal);
+  const until = (end: number) => Promise.try(() => access.authenticate({ ...ANN, certificateEnd: () => end }));
+  expect(await until(clock.doubt.latest)).toMatchObject({ user: 'ann' });
+  await expect(until(clock.doubt.latest - 1)).rejects.toThrow('the client certificate has expired');
 });
 
 it('a member catches up before it refuses a certificate', async () => {

@@ -13,6 +13,7 @@ import { errors, jwtVerify } from 'jose';
 import type { JWTVerifyOptions, JWTVerifyResult, LocalJWKSet } from 'jose';
 import { unauthenticated } from '../../../domain/errors.ts';
 import type { StoreError } from '../../../domain/errors.ts';
+import { latestMicros } from '../../../lib/checked-clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import { claimAt, textsAt } from './claims.ts';
@@ -75,7 +76,7 @@ export class JwtVerifier {
 
   /** Whether the identity has not expired. */
   isValid({ expiresAt }: JwtIdentity): boolean {
-    return this.#clock.nowMicros() < expiresAt;
+    return latestMicros(this.#clock) < expiresAt;
   }
 
   /**
@@ -121,7 +122,7 @@ export class JwtVerifier {
       algorithms: ALGORITHMS,
       requiredClaims: ['exp'],
       clockTolerance: SKEW_SECONDS,
-      currentDate: new Date(this.#clock.nowMicros() / 1000),
+      currentDate: new Date(latestMicros(this.#clock) / 1000),
     });
     const { typ = 'JWT' } = protectedHeader;
     if (!TYPES.test(typ)) throw unauthenticated(`the JWT is not an access token: its type is ${JSON.stringify(typ)}`);

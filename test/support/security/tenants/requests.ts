@@ -82,8 +82,10 @@ const consumerGroups: Calls = ({ caller, target, api }, method) => {
   if (method === 'CreateGroup') return groups.flatMap((group) => [group, { ...group, imported: {} }]);
   if (method === 'CreateWebhook') return groups.map(({ name, source }) => ({ group: { name, source }, webhook }));
   const fields = { webhook, streamId, revision: 0, credits: 10, includeHistory: true, settings: { retriesMax: 1 } };
+  if (method === 'AddGroupTypes')
+    return groups.map(({ name }) => ({ name, filter: { streamPrefix: `${target.name}-` } }));
   if (method === 'SeekGroup') return groups.map(({ name }) => ({ name, after: 0, dryRun: caller === target }));
-  return groups.map(({ name }) => ({ ...fields, name, group: name, selection: {} }));
+  return groups.map(({ name }) => ({ ...fields, name, group: name, selection: { all: true } }));
 };
 
 function projections({ caller, target, api }: Aim): { name: string; script: string }[] {
@@ -97,7 +99,7 @@ function projections({ caller, target, api }: Aim): { name: string; script: stri
   return [
     { name: `${target.name}-projection1`, script: `${own}.${SCRIPT_BODY}` },
     ...(caller === target ? [] : scripts).map((script, at) => ({ name: `${caller.name}-${api}${at}`, script })),
-  ].map((projection) => ({ ...projection, emit: true, position: 0, etag: 'outdated', wait: true }));
+  ].map((projection) => ({ ...projection, emit: true, position: 0, etag: 'outdated', version: 1, wait: true }));
 }
 
 const accounts: Calls = ({ target }) => {

@@ -1,11 +1,18 @@
 // A large append is refused exactly when its copies would exceed the container's limit.
 import { expect, it, vi } from 'vitest';
+import { appendMemory } from '../../../../src/domain/append-size.ts';
+import { limits } from '../../../../src/domain/limits.ts';
 import { residentBytes } from '../../../../src/lib/resident-bytes.ts';
 import { MiB } from '../../../../src/lib/sizes.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../../../../src/pipeline/append/append-options.ts';
 import { anonymousMemory, limitWatch } from '../../../../src/server/resources/available.ts';
-import { CHECKED_BYTES_MIN, refuseWithoutRoom } from '../../../../src/server/resources/room-for-append.ts';
-import { append } from '../../../support/events.ts';
+import {
+  appendMemoryMax,
+  CHECKED_BYTES_MIN,
+  refuseTooLarge,
+  refuseWithoutRoom,
+} from '../../../../src/server/resources/room-for-append.ts';
+import { ANY, append, proposed, transaction } from '../../../support/events.ts';
 import { AppendBench } from '../../../support/pipeline/stepped-pipeline.ts';
 import { settle } from '../../../support/store/controlled-store.ts';
 
@@ -63,4 +70,15 @@ it('keeps a refused append from the store', async () => {
   const asked = bench.ask(append('s', [1]));
   await settle();
   expect([asked.answer, bench.store.loads]).toEqual(['OVERLOADED', []]);
+});
+
+it('refuses for good what a small server can never take, and nothing within the limits from 1 GiB on', () => {
+  const most = appendMemoryMax(256 * MiB);
+  expect(refuseTooLarge(most, 256 * MiB)).toBeNull();
+  expect(refuseTooLarge(most + 1, 256 * MiB)).toMatchObject({ code: 'INVALID_ARGUMENT', details: { field: 'events' } });
+  const tags = Array.from({ length: limits.tagsPerEvent }, (_, at) => `${at}`);
+  const events = Array(limits.eventsPerAppend).fill(proposed(1, { tags }));
+  const streamId = 's'.repeat(limits.streamIdBytes);
+  const largest = appendMemory(transaction([{ streamId, events, expectedVersion: ANY }])) + limits.appendBytes;
+  expect(refuseTooLarge(largest, 1024 * MiB)).toBeNull();
 });

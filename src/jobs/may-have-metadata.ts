@@ -1,13 +1,14 @@
 /**
  * Tells a job whether it has to search for events that were removed before it got to them.
  */
+import { streamPrefixOf } from '../domain/query/filter.ts';
 import type { Filter } from '../domain/query/filter.ts';
 import { isSystemStream, metadataStreamOf, subjectOf } from '../domain/removal/stream-metadata.ts';
 import type { StoreReads } from '../ports/store-reads.ts';
 
 /** Without metadata, no event of the source was ever removed. That saves most stores the search. */
 export async function mayHaveMetadata(store: StoreReads, filter: Filter | null): Promise<boolean> {
-  const prefix = metadataStreamOf(filter?.kind === 'stream-prefix' ? filter.prefix : '');
+  const prefix = metadataStreamOf(streamPrefixOf(filter));
   for (let after: string | null = null; ;) {
     const id: string | undefined = (await store.listStreams(prefix, after, 1))[0]?.streamId;
     if (id === undefined) return false;

@@ -24,7 +24,7 @@ import type { Logger } from '../../telemetry/logger.ts';
 import { StoreClock } from './delay/store-clock.ts';
 import { fateIn, readInspected } from './event-fate.ts';
 import type { Fate } from './event-fate.ts';
-import type { SourcePipeline } from './feed/event-source.ts';
+import type { GroupCreators, SourcePipeline } from './feed/event-source.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
 import type { DirectoryParts, GroupCheck, Redefinition } from './group-directory.ts';
@@ -34,6 +34,8 @@ import type { GroupImport } from './imported-parkings.ts';
 import { LAG_STEP_MILLIS, LagHistory } from './lag/lag-history.ts';
 import { parkedPage, stillParked } from './parked-page.ts';
 import type { ParkedPage, ParkedQuery, ParkedRecord } from './parked-page.ts';
+import { ReasonClearing } from './reason-clearing.ts';
+import type { ClearingParts, ReasonsReach } from './reason-clearing.ts';
 import { ReplayPace } from './replay-pace.ts';
 import type { SeekRequest } from './seek.ts';
 import type { UnparkCounts, UnparkRequest } from './unparking.ts';
@@ -70,7 +72,7 @@ export interface GroupCreation extends Pick<GroupDefinition, 'webhook'> {
 /** The parts and settings of consumer groups. */
 export interface ConsumerGroupsOptions {
   readonly pipeline: SourcePipeline;
-  readonly store: DirectoryParts['store'];
+  readonly store: ClearingParts['store'];
   /** Default: this process always leads. */
   readonly leadership?: Leadership;
   readonly clock?: Clock;
@@ -84,6 +86,8 @@ export interface ConsumerGroupsOptions {
   readonly memory?: ByteBudget;
   /** The maximum number of consumer groups. */
   readonly groupsMax?: number;
+  /** By default, the store has no users. */
+  readonly creators?: GroupCreators;
   /** By default, webhooks are off. */
   readonly webhooks?: GroupWebhooks | null;
 }
@@ -137,6 +141,7 @@ export class ConsumerGroups {
   readonly #leadership: Leadership;
   readonly #parts: DirectoryParts;
   readonly #job: LeaderJob<GroupDirectory>;
+  readonly #clearing: LeaderJob<ReasonClearing>;
   readonly #measureFailures: FailureLog;
   #measured: readonly GroupStatus[] = [];
   /** Since when a measurement has been awaited in vain, on the monotonic clock. */
@@ -153,20 +158,43 @@ export class ConsumerGroups {
     const parkedList = new ParkedList(pipeline, memory);
     const removals = new SourceRemovals(store);
     const openReason = webhooks?.openReason.bind(webhooks) ?? ((reason: string): string => reason);
-    const storeClock = new StoreClock(store, pipeline.appends, clock);
-    const reads = { pipeline, store, storeClock, removals, webhooks, pace: new ReplayPace() };
+    const storeClock = new StoreClock(store, pipeline, clock);
+    const reads = {
+      pipeline,
+      store,
+      storeClock,
+      removals,
+      webhooks,
+      creators: options.creators,
+      pace: new ReplayPace(),
+    };
     this.#parts = { ...reads, clock, logger, memory, nextTurn, random, parkedList, openReason };
     const start = (signal: AbortSignal): Promise<GroupDirectory> =>
       GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal);
     const starts = webhooks === null ? 'on-demand' : 'at-once';
     this.#job = new LeaderJob({ name: 'the consumer groups', start, starts, leadership, clock, logger });
+    const definitions = async (): Promise<GroupDefinition[]> =>
+      (await this.#job.current()).all.map(({ definition }) => definition);
+    this.#clearing = new LeaderJob({
+      name: 'the erasure of parked reasons',
+      start: (signal) => Promise.resolve(new ReasonClearing({ ...this.#parts, store, definitions }, signal)),
+      starts: 'at-once',
+      leadership,
+      clock,
+      logger,
+    });
     this.#measureFailures = new FailureLog('measure the consumer groups', this.#parts);
+  }
+
+  /** Says how far the erasure at this position has reached the reasons of parked events. */
+  async reachOf(position: number): Promise<ReasonsReach> {
+    return (await this.#clearing.current()).reachOf(position);
   }
 
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
   async create({ start, store, imported, ...definition }: GroupCreation, signal: AbortSignal): Promise<void> {
     const directory = await this.#job.current();
-    const after = await startPlace(this.#parts.pipeline, definition, start, store, signal);
+    const after = await startPlace(this.#parts, definition, start, store, signal);
     const time = start.kind === 'time' ? { startsAt: start.micros } : {};
     const creation =
       imported === undefined
@@ -232,7 +260,7 @@ export class ConsumerGroups {
     return defined(status, 'a status for the consumer group');
   }
 
-  /** Which events a consumer group delivers. It never changes. Rejects with GROUP_NOT_FOUND. */
+  /** Which events a consumer group delivers. Rejects with GROUP_NOT_FOUND. */
   async source(name: string): Promise<GroupSource> {
     return (await this.#job.current()).get(name).definition.source;
   }
@@ -405,6 +433,7 @@ export class ConsumerGroups {
    * transferred. Idempotent.
    */
   async stop(): Promise<void> {
+    await this.#clearing.stop();
     await this.#job.stop();
     this.#cancelSample?.();
     this.history.add([], 0);

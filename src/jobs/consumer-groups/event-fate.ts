@@ -6,6 +6,7 @@
  */
 import { GROUP_STREAMS } from '../../domain/consumer-group.ts';
 import type { GroupSource } from '../../domain/consumer-group.ts';
+import { mayHaveLostTags } from '../../domain/event.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { compileFilter, matchesFilter } from '../../domain/query/compiled-filter.ts';
 import { isSystemStream, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
@@ -52,6 +53,8 @@ const DOUBTS = {
   erasedKey: 'the event may still wait behind a slow one: the tag that would tell was erased',
   acl: "the consumer group has passed the event, but the stream's ACL may have been different then",
   owner: "the consumer group has passed the event, and pushed it only if the webhook's owner could read it then",
+  creator: 'the consumer group has passed the event, and delivered it only if its creator could read it then',
+  addedType: 'the consumer group has passed the event, perhaps before its filter gained the type',
   seek: 'a seek has skipped the events near this one that were not settled, and the store does not record which',
   start: 'the consumer group has passed the event, but the release that created it did not record its start',
 };
@@ -138,8 +141,8 @@ async function listedFate(
 async function withDueTime(parts: GroupParts, group: ServedGroup, event: InspectedEvent, fate: Fate): Promise<Fate> {
   const { delayMillis } = group.definition.settings;
   if (delayMillis === undefined || fate.state !== 'waiting') return fate;
-  const dueAt = event.createdAt + delayMillis * 1000;
-  if (dueAt <= (await parts.storeClock.now())) return fate;
+  if (event.createdAt <= (await parts.storeClock.dueUntil(delayMillis))) return fate;
+  const dueAt = parts.storeClock.dueAt(event.createdAt, delayMillis);
   return { ...fate, reason: `the event is due at ${new Date(dueAt / 1000).toISOString()}` };
 }
 
@@ -159,15 +162,20 @@ async function inferredFate(
   if (!isPassed || behind.includes(event.keyBy(keys))) {
     return leftOut ?? (isSelected ? waiting(group, 0) : { state: 'not-selected' });
   }
-  if (aclNames !== undefined && event.hasNewerMetadata) return unknown('acl');
-  if (aclNames !== undefined && group.definition.webhook !== undefined) {
-    const fromCreator = await parts.pipeline.acls.visibleTo(aclNames).hidden(() => [event.streamId]);
-    if (fromCreator.size > 0) return unknown('owner');
+  if (aclNames !== undefined) {
+    if (event.hasNewerMetadata) return unknown('acl');
+    const { size } = await parts.pipeline.acls.visibleTo(aclNames).hidden(() => [event.streamId]);
+    if (size > 0) return group.definition.webhook === undefined ? (leftOut ?? unknown('creator')) : unknown('owner');
   }
   if (leftOut !== null) return leftOut;
   if (!isSelected) return unknown('erasedMatch');
-  if (event.erased && settings.strategy === 'by-tag' && behind.length > 0) return unknown('erasedKey');
+  if (precedesItsType(group.definition, event)) return unknown('addedType');
+  if (mayHaveLostTags(event) && settings.strategy === 'by-tag' && behind.length > 0) return unknown('erasedKey');
   return startsAfter === undefined ? unknown('start') : { state: 'handled' };
+}
+
+function precedesItsType({ typesAdded }: GroupDefinition, event: RecordedEvent): boolean {
+  return typesAdded !== undefined && event.position <= (typesAdded.after ?? -1) && !selects(typesAdded.source, event);
 }
 
 function selects(source: GroupSource, event: RecordedEvent): boolean {
@@ -212,5 +220,5 @@ function unknown(doubt: keyof typeof DOUBTS): Fate {
 
 /** An erased event has lost its tags, so a source that tests tags may have selected it. */
 function maySelect(source: ServedGroup['definition']['source'], event: InspectedEvent): boolean {
-  return selects(source, event) || (event.erased === true && testsTags(source));
+  return selects(source, event) || (mayHaveLostTags(event) && testsTags(source));
 }

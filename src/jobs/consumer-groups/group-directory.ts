@@ -10,13 +10,15 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { StreamAppend } from '../../domain/append.ts';
 import { groupStreams } from '../../domain/consumer-group.ts';
-import type { GroupSettings, LastCheckpoint } from '../../domain/consumer-group.ts';
+import type { GroupSettings, GroupSource, LastCheckpoint } from '../../domain/consumer-group.ts';
 import { groupChanged, groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
+import { SECOND_VERSION_LEVEL } from '../../domain/feature-level.ts';
 import { keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { assert } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { Store } from '../../ports/store.ts';
 import { noneMissed } from './delay/missed-events.ts';
 import type { GroupParts } from './group-runner.ts';
 import { storeParkings } from './imported-parkings.ts';
@@ -24,7 +26,7 @@ import type { GroupImport } from './imported-parkings.ts';
 import { checkOrderChange } from './order-change.ts';
 import { importEvent, startEvent } from './state/checkpoint-event.ts';
 import { CheckpointStream } from './state/checkpoint-stream.ts';
-import { changeEvent, deletion, GROUPS_STREAM, readChange } from './state/records.ts';
+import { changeEvent, deletion, GROUPS_STREAM, levelOf, readChange } from './state/records.ts';
 import type { GroupChange, GroupDefinition, UpdatedGroup } from './state/records.ts';
 import type { StoredSeek } from './state/seek-record.ts';
 import { lastCheckpointOf, planSeek } from './seek.ts';
@@ -44,6 +46,8 @@ const SMALL_DEFINITION_BYTES = 6 * 1024;
 export interface GroupUpdate extends Pick<GroupDefinition, 'webhook'> {
   readonly settings: GroupSettings;
   readonly annotation?: string;
+  /** It must select all events of the current source. */
+  readonly source?: GroupSource;
   /** This may be set only for a consumer group that has not begun. */
   readonly start?: GroupStart;
   /** Whether the update changes only what is shown, so that the consumers can stay. */
@@ -62,6 +66,7 @@ export type GroupCheck = (definition: GroupDefinition) => Promise<void>;
 
 /** `webhooks` is null if they are off. */
 export type DirectoryParts = GroupParts & {
+  readonly store: Pick<Store, 'refusalAtLevel'>;
   readonly webhooks: GroupWebhooks | null;
 };
 
@@ -167,6 +172,9 @@ export class GroupDirectory implements JobInstance {
       const group = await this.find(name, check);
       const first = await this.#planUpdate(group, redefine);
       if (first === null) return;
+      // The consumers stay if the change must be refused.
+      const outdated = first.update.source && this.#parts.store.refusalAtLevel(SECOND_VERSION_LEVEL);
+      if (outdated) throw outdated;
       if (first.keepsConsumers === true) return this.#append({ kind: 'updated', ...first.update }, []);
       const reason = groupChanged(`the settings of consumer group "${name}" have changed`);
       await group.pause(reason, async () => {
@@ -281,10 +289,12 @@ export class GroupDirectory implements JobInstance {
     if (start === undefined && isDeepStrictEqual({ ...definition, ...changed }, definition)) return null;
     checkOrderChange(definition.settings, changed.settings, running?.progress(0).checkpoint ?? checkpoints.checkpoint);
     this.#checkMemory(bytesOf({ ...definition, ...changed }) - bytesOf(definition));
-    const update = { name: definition.name, ...changed };
+    const { source: first = definition.source } = definition.typesAdded ?? {};
+    const typesAdded = changed.source && { typesAdded: { source: first, after: checkpoints.checkpoint.after } };
+    const update = { name: definition.name, ...changed, ...typesAdded };
     if (start === undefined) return { update, others: [], keepsConsumers: keepsConsumers && !hasWebhook };
     assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
-    const startsAfter = await startPlace(this.#parts.pipeline, definition, start, undefined, this.signal);
+    const startsAfter = await startPlace(this.#parts, definition, start, undefined, this.signal);
     const startsAt = start.kind === 'time' ? start.micros : 0;
     return { update: { ...update, startsAfter, startsAt }, others: [checkpoints.restartAfter(startsAfter)] };
   }
@@ -314,7 +324,8 @@ export class GroupDirectory implements JobInstance {
       change.kind === 'created' ? change.definition : change;
     const { name } = changed;
     const before = this.#groups.get(name);
-    const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null }, this.signal);
+    const append = { streams: [part, ...others], condition: null, level: levelOf(change) };
+    const [result] = await this.#pipeline.append(append, this.signal);
     this.#revision = result?.lastRevision ?? this.#revision;
     this.#apply(change);
     if (changed.isStopped === undefined) (before ?? this.get(name)).push(this.#parts.webhooks);
@@ -359,6 +370,7 @@ function hasDelay({ settings }: GroupDefinition): boolean {
 }
 
 /** Estimated memory of a consumer group that does not run. */
-function bytesOf({ name, source, annotation = '', aclNames, webhook, seek }: GroupDefinition): number {
-  return 1_500 + 2 * (name.length + annotation.length + JSON.stringify([source, aclNames, webhook, seek]).length);
+function bytesOf({ name, source, annotation = '', aclNames, webhook, seek, typesAdded }: GroupDefinition): number {
+  const json = JSON.stringify([source, aclNames, webhook, seek, ...(typesAdded ? [typesAdded] : [])]);
+  return 1_500 + 2 * (name.length + annotation.length + json.length);
 }

@@ -46,6 +46,8 @@ export interface GroupStatus extends GroupStats, Readonly<Pick<ServedGroup, 'has
 const COUNT_MILLIS = { one: 500, several: 100 };
 /** The progress of this many consumer groups is read at the same time. */
 const AT_ONCE = 32;
+const AWAITS_IMPORT =
+  'events are overdue, but the store awaits an import, and its clock stays at the last imported event: after the import, append any event';
 
 /** The part of a status that is known without counting the lag. */
 interface Progress {
@@ -145,7 +147,7 @@ function statusOf(
     lagEvents: count,
     lagIsUpperBound: !isExact,
     lagMillis: oldest === Infinity ? 0 : age(due?.until ?? parts.clock.nowMicros(), oldest),
-    ...conditionOf(parts, group, count),
+    ...conditionOf(parts, group, count, due),
     replaying: unsettled.replay?.places.length ?? 0,
     ...(due !== null && { nextDueAt: due.nextAt, removedEvents: certain, possiblyRemovedEvents: possible }),
   };
@@ -155,13 +157,16 @@ function conditionOf(
   { clock }: LagParts,
   { stalls, runner, definition }: ServedGroup,
   lag: number,
+  due: DueRange | null,
 ): Pick<GroupStats, 'stall' | 'stopped' | 'startWarning'> {
   const { isStopped = false, startsAt = 0 } = definition;
   // The events that could not be delivered may have been removed.
   if (lag === 0) for (const reason of ['hidden-stream', 'receiver'] as const) stalls.set(reason, null);
   // Every other reason says more.
   const isExplained = stalls.current !== null && stalls.current.reason !== 'no-progress';
-  stalls.set('no-progress', isExplained ? null : (runner?.whyNoProgress(lag) ?? null));
+  const isOverdue = due?.awaitsImport === true && (due.nextAt ?? Infinity) <= clock.nowMicros();
+  const cause = isOverdue ? AWAITS_IMPORT : (runner?.whyNoProgress(lag) ?? null);
+  stalls.set('no-progress', isExplained ? null : cause);
   return {
     stall: isStopped ? null : stalls.current,
     stopped: isStopped,

@@ -8,9 +8,11 @@
 import type { GroupSource, LastCheckpoint, ParkedFilter, SeekOutcome } from '../../domain/consumer-group.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
+import type { Filter } from '../../domain/query/filter.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts';
 import type { GroupAction } from '../../security/role.ts';
+import { withTypes } from './added-types.ts';
 import type { ConsumerGroups, FatePage, FateQuery, GroupCreation, GroupPage, GroupStart } from './consumer-groups.ts';
 import type { Dispatched } from './dispatch/delivery.ts';
 import { streamOf } from '../../record/wire-events.ts';
@@ -79,6 +81,15 @@ export class GuardedGroups {
 
   redefine(name: string, redefine: Redefinition): Promise<void> {
     return this.#groups.redefine(name, redefine, this.#needs('group-admin'));
+  }
+
+  /** See {@link withTypes}. A webhook would push the new types, so that needs the right too. */
+  addTypes(name: string, filter: Filter): Promise<void> {
+    const check: GroupCheck = async (definition) => {
+      await this.#needs('group-admin')(definition);
+      if ((definition.webhook ?? null) !== null) await this.#needs('group-push')(definition);
+    };
+    return this.#groups.redefine(name, (definition) => withTypes(definition, filter), check);
   }
 
   /** Adds or changes the webhook, and makes the caller its owner. */

@@ -117,7 +117,7 @@ export async function* stillParked(
 }
 
 /** Events are parked in nearly the order of their places, so most contents are read with others. */
-async function* withContents(
+export async function* withContents(
   parts: GroupParts,
   definition: GroupDefinition,
   batches: AsyncIterable<readonly StoredParkedEvent[]> | Iterable<readonly StoredParkedEvent[]>,

@@ -51,7 +51,7 @@ export async function planSeek(
   const checkpoints = await CheckpointStream.open(parts, definition, signal);
   const progress = runner?.isEnding === false ? runner.dispatcher.progress(0).checkpoint : checkpoints.checkpoint;
   const startsAt = to.kind === 'time' && to.micros > (await parts.storeClock.now()) ? to.micros : 0;
-  const after = await startPlace(parts.pipeline, definition, to, store, signal);
+  const after = await startPlace(parts, definition, to, store, signal);
   const [place, passed] = [after ?? -1, progress.after ?? -1];
   const { ids, places } = await parts.parkedList.index(definition, signal);
   const stays = (_: number, at: number): boolean => (places[at] ?? 0) <= place || places[at] === NO_PLACE;
@@ -118,12 +118,12 @@ async function countUpTo(
 
 /** The gaps of earlier seeks, and the places that the start has excluded so far. */
 async function earlierGaps(
-  { pipeline }: GroupParts,
+  parts: GroupParts,
   definition: GroupDefinition,
   signal: AbortSignal,
 ): Promise<StoredSeek['gaps']> {
   const { seek, startsAfter, startsAt: micros = 0 } = definition;
-  const early = micros > 0 ? await startPlace(pipeline, definition, { kind: 'time', micros }, undefined, signal) : null;
+  const early = micros > 0 ? await startPlace(parts, definition, { kind: 'time', micros }, undefined, signal) : null;
   if (seek === undefined) return [{ after: -1, upTo: Math.max(startsAfter ?? -1, early ?? -1), state: 'before-start' }];
   return [...seek.gaps, { after: seek.outcome.after ?? -1, upTo: early ?? -1, state: 'skipped' }];
 }

@@ -73,7 +73,7 @@ export class ServedGroup {
 
   /** Replaces the definition. A runner follows only a stop or a start: see {@link pause}. */
   redefine(definition: GroupDefinition): void {
-    if (definition.startsAt !== this.definition.startsAt) {
+    if (definition.startsAt !== this.definition.startsAt || definition.source !== this.definition.source) {
       // Both remember which places have no events.
       this.lag = new GroupLag(this.#parts);
       this.due = new DueStatus(this.#parts);

@@ -3,7 +3,7 @@
  */
 import { NO_PLACE, sortedEvents } from './dispatch/checkpoint.ts';
 import type { HashedEvents } from './dispatch/checkpoint.ts';
-import { HELD } from './dispatch/parking-lot.ts';
+import { HELD } from '../../domain/removal/erased-part.ts';
 import type { Replay } from './dispatch/replay.ts';
 import { EventKeys } from './feed/event-keys.ts';
 import type { StoredParkedEvent, Unparking, UnparkReason } from './state/parked-events.ts';

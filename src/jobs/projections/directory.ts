@@ -9,7 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import type { ServerProjectionTrial } from '../../domain/projection-trial.ts';
 import type { RemovedOutput } from '../../domain/removal/erasure-advice.ts';
-import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { decodeErasure, ERASURES_STREAM, RECLAIMED_EVENTS } from '../../domain/removal/erasure.ts';
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -18,6 +18,8 @@ import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { JobInstance } from '../leader-job.ts';
+import { checkTimeZones } from './time-zones.ts';
+import { isUpgrade } from './editing/deployment.ts';
 import { Trial } from './editing/trial.ts';
 import type { TrialRange } from './editing/trial.ts';
 import { oldestOutput } from './erasing/clearing.ts';
@@ -48,6 +50,9 @@ export interface ErasureReach extends Reach {
   readonly position: number;
 }
 
+type DeployedDefinition = Pick<Definition, 'name' | 'script' | 'emit' | 'kurrentRules' | 'owner'> &
+  Required<Pick<Definition, 'deployed'>>;
+
 const REACHES_MAX = 1000;
 
 export class Directory implements JobInstance {
@@ -55,6 +60,8 @@ export class Directory implements JobInstance {
   readonly #runners = new Map<string, Runner>();
   /** Creations and updates take turns, because each is checked against all other projections. */
   readonly #defining = new ConcurrencyLimit(1);
+  /** Deployments take turns, so that no lower version overtakes a higher one. */
+  readonly #deploying = new ConcurrencyLimit(1);
   readonly #reaches = new Map<number, ErasureReach>();
   readonly #notes: OpenNotes;
   #erasuresEnd = 0;
@@ -159,10 +166,25 @@ export class Directory implements JobInstance {
     });
   }
 
+  /** Creates the projection, or updates it to a higher version. Resolves to whether it did that. */
+  deploy(given: DeployedDefinition, isStarted: boolean, change: Partial<Checkpoint>): Promise<boolean> {
+    return this.#deploying.run(async () => {
+      const runner = this.#runners.get(given.name);
+      if (runner?.isGone !== false || runner.status === 'deleting') {
+        await this.create({ ...given, requestId: randomUUID(), tracksStreams: false }, isStarted);
+        return false;
+      }
+      if (!isUpgrade(runner.definition, given.deployed)) return false;
+      await this.update(runner, (old) => ({ ...old, ...given, lacksKurrentRules: false }), change);
+      return true;
+    });
+  }
+
   /** Checks the definition as for a creation, and runs a {@link Trial} of it. */
   async try(definition: Definition, range: TrialRange, signal: AbortSignal): Promise<ServerProjectionTrial> {
     const { sandbox, turns, clock } = this.parts;
     checkName(definition);
+    checkTimeZones(definition.script, definition.kurrentRules);
     const isTrial = true;
     const script = await sandbox.load(definition.script, SPARE_SCRIPTS, definition.kurrentRules, isTrial);
     try {
@@ -235,7 +257,7 @@ export class Directory implements JobInstance {
     for (const [revision, erasure] of erasuresAmong(appends)) {
       const streamId = erasure?.streamId ?? '';
       // After a gap in the revisions, the runners must read what this listener has missed.
-      const concernsAll = revision !== this.#erasuresEnd || !isSystemStream(streamId);
+      const concernsAll = revision !== this.#erasuresEnd || !isSystemStream(streamId) || streamId === RECLAIMED_EVENTS;
       this.#erasuresEnd = revision + 1;
       for (const runner of this.#runners.values()) {
         if (concernsAll || streamId.startsWith(runner.states.prefix)) runner.relevantErasuresEnd = revision + 1;
@@ -287,6 +309,8 @@ export class Directory implements JobInstance {
     const { name, owner, script: text, kurrentRules = false } = definition;
     checkName(definition);
     const runner = this.#runners.get(name);
+    const stored = runner?.isGone === false ? runner.definition : undefined;
+    if (stored?.script !== text || stored.kurrentRules === true) checkTimeZones(text, kurrentRules);
     const current = runner?.isGone === false && runner.definition.script === text ? runner.feed?.script : undefined;
     const isLoaded = current?.definition.kurrentRules === kurrentRules;
     const script = isLoaded ? current : await this.parts.sandbox.load(text, runner ? 0 : SPARE_SCRIPTS, kurrentRules);

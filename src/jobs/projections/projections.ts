@@ -5,6 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { beyondEnd } from '../../domain/beyond-end.ts';
+import { SECOND_VERSION_LEVEL } from '../../domain/feature-level.ts';
 import { trialLimits } from '../../domain/projection-trial.ts';
 import type { ServerProjectionTrial } from '../../domain/projection-trial.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
@@ -26,6 +27,8 @@ import type { Leadership } from '../leader-job.ts';
 import { untilCaughtUp } from './catching-up.ts';
 import { Directory } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
+import { checkUnversioned, deployedOf } from './editing/deployment.ts';
+import type { Deployment } from './editing/deployment.ts';
 import { checkEtag, etagOf } from './editing/etag.ts';
 import { TrialQueue } from './editing/trial-queue.ts';
 import { Sweeps } from './erasing/sweeps.ts';
@@ -137,6 +140,22 @@ export class Projections {
     await directory.create({ name, script, emit, requestId, tracksStreams, kurrentRules, owner }, !stopped);
   }
 
+  /** Creates the projection, or gives it a higher version. Returns the version that it then has. */
+  async ensure(deployment: Deployment, call: ProjectionCall): Promise<number> {
+    const { name, script, emit, kurrentRules, version, reset, stopped } = deployment;
+    if (version < 1) throw invalidArgument('version', 'is missing', 'a whole number from 1');
+    const directory = await this.#directoryFor('projection-admin', name, call);
+    // An older leader would let an update without a version through.
+    const outdated = this.#options.store.refusalAtLevel(SECOND_VERSION_LEVEL);
+    if (outdated !== null) throw outdated;
+    const content = { name, script, emit, kurrentRules, deployed: deployedOf(deployment) };
+    const given = { ...content, owner: call.guard?.owner() ?? NO_OWNER };
+    const isUpgraded = await directory.deploy(given, !stopped, reset ? RESET : {});
+    const runner = directory.runner(name);
+    if (isUpgraded && reset) await this.#untilCleared(directory, runner, call);
+    return runner.definition.deployed?.version ?? version;
+  }
+
   /** Runs a script as a new projection of the caller would, and stores nothing. */
   async try(request: TrialRequest, call: ProjectionCall): Promise<ServerProjectionTrial> {
     const { from, resume = false, limit = trialLimits.defaultSteps, ...given } = request;
@@ -170,7 +189,8 @@ export class Projections {
     const revise = (old: Definition): Definition => {
       const rules = kurrentRules === undefined ? {} : { kurrentRules, lacksKurrentRules: false };
       const revised = { ...old, ...rules, script: script ?? old.script, emit: emit ?? old.emit, owner };
-      if (etag !== undefined) checkEtag(etag, old, revised);
+      if (etag === undefined) checkUnversioned(old, revised);
+      else checkEtag(etag, old, revised);
       return revised;
     };
     const { appliedEnd } = this.#options.store;

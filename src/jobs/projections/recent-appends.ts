@@ -5,6 +5,7 @@
  * Invariant: it keeps the events that are deleted, truncated or expired, but returns no erased
  * content.
  */
+import { lossAt } from '../../domain/removal/erasure.ts';
 import type { Erasure } from '../../domain/removal/erasure.ts';
 import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
@@ -84,10 +85,9 @@ export class RecentAppends {
     const byStream = Map.groupBy(erasures, ({ streamId }) => streamId);
     for (const batch of this.#batches) {
       batch.appends = batch.appends.map((append) => {
-        const ranges = byStream.get(append.streamId)?.flatMap((erasure) => erasure.ranges);
-        if (ranges === undefined) return append;
-        const isErased = (revision: number): boolean => ranges.some(([from, to]) => from <= revision && revision <= to);
-        return eraseEvents(new StoredRecord(append.bytes), isErased);
+        const own = byStream.get(append.streamId);
+        if (own === undefined) return append;
+        return eraseEvents(new StoredRecord(append.bytes), (revision) => lossAt(own, revision));
       });
     }
   }

@@ -28,6 +28,8 @@ export interface Definition {
   readonly version: number;
   readonly script: string;
   readonly emit: boolean;
+  /** The last version that an application has deployed; see `editing/deployment.ts`. */
+  readonly deployed?: { readonly version: number; readonly digest: string };
   /** Whether the script runs under KurrentDB's rules. */
   readonly kurrentRules?: boolean | undefined;
   /** Whether the projection would have got KurrentDB's rules, had all members known them. */

@@ -166,21 +166,29 @@ export class Round implements Reading {
   /**
    * Folds the events of a stream below {@link end} into a new state. Nothing is emitted again. An
    * event that fails is left out, because it needs an erased event. Also returns the ancestors of
-   * the last event that is handled.
+   * the last event that is handled. Rejects if the cause may be an erased field, because the rest
+   * of such an event must stay in the state.
    */
   async #refold(streamId: string): Promise<[PartitionState, readonly string[]]> {
     const { feed, store, rights, signal, checkpoint } = this.#parts;
     let last: PartitionState = { state: null, result: null, from: 0 };
     let ancestors: readonly string[] = [];
+    let withErasedFields = Infinity;
     const host: FoldHost = { ...this.#host, states: () => Promise.resolve([last.state]) };
     for await (const chunk of streamChunks(store, streamId, 0)) {
       const selected = chunk.filter((event) => event.position < this.end && feed.selects(event));
       let events = await rights.visible(
         selected.filter((event) => !checkpoint.skippedEvents.includes(event.position) && !this.#isInBacklog?.(event)),
       );
+      withErasedFields = Math.min(withErasedFields, events.find((one) => one.erasedFields)?.position ?? Infinity);
       while (events.length > 0) {
         signal.throwIfAborted();
         const { consumed, steps, fault } = await feed.script.fold(events, host);
+        const failed = fault === null ? -1 : defined(events[consumed], 'the event of a fault').position;
+        if (failed >= withErasedFields) {
+          const cause = `fails at position ${failed}, after fields of position ${withErasedFields} were erased`;
+          throw invalidArgument('script', cause, 'a script that accepts null for those fields');
+        }
         for (const step of steps) {
           const event = defined(events[step.index], 'the event of a step');
           last = stateAfter(last, step, event);

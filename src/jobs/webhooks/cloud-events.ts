@@ -52,6 +52,7 @@ function cloudEvent(event: RecordedEvent): string {
     `"time":"${timeOf(event.createdAt)}","eventid":"${event.id}",` +
     `"position":"${event.position}","revision":"${event.revision}"`;
   if (tags.length > 0) text += `,"tags":${JSON.stringify(JSON.stringify(tags))}`;
+  if (event.erasedFields) text += `,"erasedfields":${JSON.stringify(JSON.stringify(event.erasedFields))}`;
   if (metadata.length > 0) text += metadataMember(asBuffer(metadata));
   if (contentType !== '') text += `,"datacontenttype":${JSON.stringify(contentType)}`;
   return `${text}${dataMember(asBuffer(event.data), contentType)}}`;

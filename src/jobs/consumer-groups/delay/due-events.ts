@@ -53,7 +53,7 @@ async function* pass(
   let isLive = false;
   for await (const step of source.follow(after === -1 ? null : after, signal)) {
     const { events } = step;
-    const dueUntil = events.length === 0 ? 0 : (await storeClock.now()) - delayMillis * 1000;
+    const dueUntil = events.length === 0 ? 0 : await storeClock.dueUntil(delayMillis);
     const at = events.findIndex(({ createdAt }) => createdAt > dueUntil);
     const [next] = at === -1 ? [] : events.splice(at);
     const examined = next === undefined ? step.examined : next.place - 1;
@@ -61,7 +61,7 @@ async function* pass(
     // A live subscription gets each event before it can be removed.
     await missed.pass({ events, examined }, isLive && step.isLive === null, signal);
     yield { events, examined, isLive: next === undefined && isLive };
-    if (next !== undefined) return { place: next.place, dueAt: next.createdAt + delayMillis * 1000 };
+    if (next !== undefined) return { place: next.place, dueAt: storeClock.dueAt(next.createdAt, delayMillis) };
   }
   return null;
 }

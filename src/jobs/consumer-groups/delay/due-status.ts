@@ -17,6 +17,8 @@ export interface DueRange {
   readonly end: number;
   /** When the next event becomes due, or null if no such event was found. */
   readonly nextAt: number | null;
+  /** Whether the store's clock stands still until an import has ended. */
+  readonly awaitsImport: boolean;
 }
 
 /** A filter may match nothing in millions of events. After this time, the next call goes on. */
@@ -36,7 +38,7 @@ export class DueStatus {
     const { pipeline, store, storeClock } = this.#parts;
     const { source, settings } = group;
     if (settings.delayMillis === undefined) return null;
-    const until = (await storeClock.now()) - settings.delayMillis * 1000;
+    const until = await storeClock.dueUntil(settings.delayMillis);
     const last =
       source.kind === 'stream'
         ? ((await placeInStream(pipeline, source.streamId, { kind: 'time', micros: until + 1 }, signal)) ?? -1)
@@ -46,7 +48,8 @@ export class DueStatus {
       if (isNotFound(error) || (isStoreError(error) && error.is('OVERLOADED'))) return null;
       throw error;
     });
-    return { until, end: last + 1, nextAt: next === null ? null : next + settings.delayMillis * 1000 };
+    const nextAt = next === null ? null : storeClock.dueAt(next, settings.delayMillis);
+    return { until, end: last + 1, nextAt, awaitsImport: await pipeline.awaitsImport() };
   }
 
   async #nextCreatedAt(group: GroupDefinition, after: number, signal: AbortSignal): Promise<number | null> {

@@ -7,6 +7,7 @@
  */
 import { compileFilter, matchesFilter } from '../../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../../domain/query/compiled-filter.ts';
+import { streamPrefixOf } from '../../../domain/query/filter.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
 import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { RecordStub, RemovedRange } from '../../../record/removed-records.ts';
@@ -36,7 +37,7 @@ export async function noneMissed(
   const first =
     source.kind === 'stream'
       ? await firstKept(parts, source.streamId, signal)
-      : await parts.store.positionAtTime((await parts.storeClock.now()) - delayMillis * 1000);
+      : await parts.store.positionAtTime(await parts.storeClock.dueUntil(delayMillis));
   return { end: first, certain: 0, possible: 0, unnamed: 0 };
 }
 
@@ -123,7 +124,9 @@ export class MissedEvents {
   }
 
   #mayRead(streamId: string): boolean {
-    return !isSystemStream(streamId) && (this.#filter?.scope !== 'stream' || this.#filter.test(streamId));
+    const filter = this.#filter;
+    if (isSystemStream(streamId)) return false;
+    return filter?.scope === 'stream' ? filter.test(streamId) : streamId.startsWith(streamPrefixOf(filter?.filter));
   }
 
   #countItem(counts: Counts, item: PageItem, found: ReadonlySet<number>): void {

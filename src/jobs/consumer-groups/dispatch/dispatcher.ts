@@ -10,6 +10,7 @@
  */
 import { isKeyed, retryDelay } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
+import { HELD } from '../../../domain/removal/erased-part.ts';
 import { defined } from '../../../lib/assert.ts';
 import { checkpointOf } from './checkpoint.ts';
 import type { GroupCheckpoint, HashedEvents, Parking } from './checkpoint.ts';
@@ -19,7 +20,7 @@ import { Holders } from './holders.ts';
 import type { Holder, Overdue } from './holders.ts';
 import { KeyedQueue } from './keyed-queue.ts';
 import { OpenEvents } from './open-events.ts';
-import { HELD, ParkingLot } from './parking-lot.ts';
+import { ParkingLot } from './parking-lot.ts';
 import { PostponedKeys } from './postponed-keys.ts';
 import type { Postponed } from './postponed-keys.ts';
 import { Reloads } from './reloads.ts';

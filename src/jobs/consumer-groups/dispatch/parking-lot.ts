@@ -11,12 +11,6 @@ import { HeldKeys } from './held-keys.ts';
 /** The most parked events of one consumer group. Beyond that, events are retried instead. */
 export const PARKED_MAX = 100_000;
 
-/**
- * The reason of an event that was parked only because a parked event holds its key. The stored list
- * marks such an event only by these words, so they are part of its format, and must not change.
- */
-export const HELD = 'an earlier event with the same key is parked';
-
 export class ParkingLot {
   /** Null: parked events hold nothing. */
   readonly #held: HeldKeys | null;

@@ -42,6 +42,14 @@ export class EventKeys {
     return this.current(typeof id === 'string' || typeof id === 'number' ? `${prefix}:${id}` : streamId);
   }
 
+  /** Whether an erasure may have taken what the key of the event was made of. */
+  hasLostKey({ erased, erasedFields }: EventSummary): boolean {
+    const prefix = this.#tagPrefix;
+    if (prefix === null || erasedFields === undefined) return erased;
+    const overlaps = (lost: string): boolean => lost.startsWith(prefix) || prefix.startsWith(lost);
+    return erasedFields.tags.some(overlaps) || (this.#isByCorrelation && erasedFields.metadata.includes(prefix));
+  }
+
   /** The key for one that was stored, possibly by a release that did not hash tags. */
   current(key: string): string {
     if (this.#tagPrefix === null || !key.startsWith(this.#tagPrefix) || HASHED.test(key)) return key;
@@ -52,8 +60,8 @@ export class EventKeys {
    * Whether an event is delivered with this key. An erased event may have had any tag when it was
    * postponed. It must not be skipped, so it belongs to the first key that claims it.
    */
-  claim(event: { readonly place: number; readonly key: string; readonly isErased: boolean }, key: string): boolean {
-    if (this.#tagPrefix === null || !event.isErased) return event.key === key;
+  claim(event: { readonly place: number; readonly key: string; readonly hasLostKey: boolean }, key: string): boolean {
+    if (this.#tagPrefix === null || !event.hasLostKey) return event.key === key;
     const owner = this.#claims.get(event.place);
     if (owner !== undefined) return owner === key;
     if (this.#claims.size >= CLAIMS_MAX) this.#claims.clear();

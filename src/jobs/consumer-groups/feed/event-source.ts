@@ -30,28 +30,42 @@ import type { StoredWebhook } from '../state/webhook-record.ts';
 /** The pipeline, with the ACLs of its streams and the time of its appends. */
 export type SourcePipeline = EventPipeline & Pick<ComposedPipeline, 'acls' | 'appends'>;
 
+/** The present rights of the users who have created consumer groups. */
+export interface GroupCreators {
+  /** Grows with each change of anybody's rights. */
+  readonly version: number;
+  /** What the user who had these names in ACLs may read now. */
+  visibleTo(aclNames: readonly string[]): Visibility;
+}
+
 /** What the events of a consumer group are read with. */
 export interface SourceParts {
   readonly pipeline: SourcePipeline;
+  /** Absent: the store has no users. */
+  readonly creators?: GroupCreators | undefined;
   readonly webhooks: { readonly visibleToOwner: (webhook: StoredWebhook) => Visibility } | null;
 }
 
 /**
- * A consumer group skips the streams that ACLs hide from its creator, unless the owner of its
- * webhook may read them now. Returns null if it skips none.
+ * A consumer group skips the streams that ACLs hide from its creator, both with the roles of then
+ * and with those of now, unless the owner of its webhook may read them. So a role that the creator
+ * loses takes no event from the other consumers. Returns null if the group skips no stream.
  */
 export function visibilityOf(
-  { pipeline, webhooks }: SourceParts,
-  { aclNames, webhook = null }: GroupDefinition,
+  { pipeline, creators, webhooks }: SourceParts,
+  { aclNames, webhook = null }: Pick<GroupDefinition, 'aclNames' | 'webhook'>,
 ): Visibility | null {
   if (aclNames === undefined) return null;
-  const creator = pipeline.acls.visibleTo(aclNames);
-  if (webhook === null || webhooks === null) return creator;
-  const owner = webhooks.visibleToOwner(webhook);
+  const first = pipeline.acls.visibleTo(aclNames);
+  const later = [creators?.visibleTo(aclNames), webhook === null ? undefined : webhooks?.visibleToOwner(webhook)];
   return {
     hidden: async (streamIds) => {
-      const hidden = await creator.hidden(streamIds);
-      return hidden.size === 0 ? hidden : owner.hidden(() => hidden);
+      let hidden = await first.hidden(streamIds);
+      for (const reader of later) {
+        const left = hidden;
+        if (left.size > 0 && reader !== undefined) hidden = await reader.hidden(() => left);
+      }
+      return hidden;
     },
   };
 }
@@ -60,7 +74,7 @@ export function visibilityOf(
 export type ReadEvent = FeedEvent & {
   readonly streamId: string;
   readonly content: Uint8Array;
-  readonly isErased: boolean;
+  readonly hasLostKey: boolean;
 };
 
 /** What a subscription has found. */
@@ -89,6 +103,7 @@ export class EventSource {
   readonly #definition: GroupDefinition;
   /** Null: no stream is left out. */
   readonly #visibility: Visibility | null;
+  readonly #creators: GroupCreators | undefined;
   readonly #catchUpEvents: number | undefined;
   #filter: CompiledFilter | null = null;
 
@@ -98,6 +113,7 @@ export class EventSource {
     this.#definition = definition;
     this.#catchUpEvents = batchEvents || undefined;
     this.#visibility = visibilityOf(parts, definition);
+    this.#creators = parts.creators;
     this.#pipeline = parts.pipeline;
     this.#source = source;
     this.#settings = settings;
@@ -107,6 +123,11 @@ export class EventSource {
   /** Whether ACLs decide which events the source has. */
   get dependsOnAcls(): boolean {
     return this.#visibility !== null;
+  }
+
+  /** Grows when a change of rights may have changed which events the source has. */
+  get rightsVersion(): number {
+    return this.dependsOnAcls ? (this.#creators?.version ?? 0) : 0;
   }
 
   /**
@@ -217,7 +238,7 @@ export class EventSource {
 
   #step(batch: EventBatch): SourceStep {
     const events = this.#events(batch);
-    for (const event of events) if (event.isErased) this.keys.claim(event, event.key);
+    for (const event of events) if (event.hasLostKey) this.keys.claim(event, event.key);
     return { events, examined: this.#source.kind === 'stream' ? batch.lastRevision : batch.lastPosition, isLive: null };
   }
 
@@ -266,7 +287,7 @@ export class EventSource {
       streamId: event.streamId,
       revision: event.revision,
       key: this.keys.of(event, wire),
-      isErased: event.erased,
+      hasLostKey: this.keys.hasLostKey(event),
       createdAt: event.createdAt,
       // A copy, because one small event would keep a whole group of appends in memory.
       content: ownCopy(wire.subarray(event.start, event.end)),

@@ -4,7 +4,8 @@
 import type { GroupSource } from '../../../domain/consumer-group.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import type { AllRead, EventPipeline, SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
-import type { SourcePipeline } from './event-source.ts';
+import { visibilityOf } from './event-source.ts';
+import type { SourceParts } from './event-source.ts';
 import type { GroupDefinition } from '../state/records.ts';
 import { eventFrom, lastEvent, LINEARIZABLE } from '../../../pipeline/read/stream-reads.ts';
 
@@ -22,12 +23,14 @@ export type GroupStart =
  * subscription with the same start does, for example with BEYOND_END.
  */
 export async function startPlace(
-  pipeline: SourcePipeline,
-  { source, aclNames }: Pick<GroupDefinition, 'source' | 'aclNames'>,
+  parts: SourceParts,
+  definition: Pick<GroupDefinition, 'source' | 'aclNames' | 'webhook'>,
   start: GroupStart,
   store: StoreIdentity | undefined,
   signal: AbortSignal,
 ): Promise<number | null> {
+  const { pipeline } = parts;
+  const { source } = definition;
   // Also checks the filter, the place and the store.
   const checked = start.kind === 'time' || start.kind === 'revision' ? END : start;
   const next = await nextPosition(pipeline, source, checked, store, signal);
@@ -36,10 +39,8 @@ export async function startPlace(
   if (start.kind === 'after') return start.value;
   if (source.kind === 'stream') return placeInStream(pipeline, source.streamId, start, signal);
   // Starting at a hidden or unrelated event would reveal when that event was created.
-  const events =
-    aclNames === undefined
-      ? { filter: null, includeSystem: true }
-      : { ...source, visibility: pipeline.acls.visibleTo(aclNames) };
+  const visibility = visibilityOf(parts, definition);
+  const events = visibility === null ? { filter: null, includeSystem: true } : { ...source, visibility };
   const first = start.kind === 'time' ? await positionAtTime(pipeline, events, start.micros, signal) : null;
   return before(first ?? next);
 }

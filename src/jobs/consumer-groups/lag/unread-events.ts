@@ -46,9 +46,9 @@ export class UnreadEvents {
 
   /** Counts the events above position `after`, up to `upTo`. Calls must not overlap. */
   async count(after: number, upTo: number, counting: Counting): Promise<Tally> {
-    const now = { version: counting.removals.version, call: ++this.#calls };
+    const now = { version: counting.removals.version + counting.source.rightsVersion, call: ++this.#calls };
     const isStale = ({ tally, version, call, mayExpire }: Range): boolean =>
-      // Only a change of an ACL can add events to a range.
+      // Only a change of an ACL or of roles can add events to a range.
       (tally.count > 0 || counting.source.dependsOnAcls) &&
       (!tally.isExact || version !== now.version || (mayExpire && call !== now.call));
     this.#cover(after, upTo);

@@ -5,6 +5,7 @@
 import type { StreamAppend } from '../../../domain/append.ts';
 import { groupStreams } from '../../../domain/consumer-group.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
+import { PARKED_TYPE } from '../../../domain/removal/erased-part.ts';
 import { metadataStreamOf, METADATA_EVENT_TYPE } from '../../../domain/removal/stream-metadata.ts';
 import { decodeObject } from '../../../lib/text/raw-members.ts';
 import type { Parking } from '../dispatch/checkpoint.ts';
@@ -28,7 +29,6 @@ export interface Unparking extends Readonly<Record<UnparkReason, readonly number
   readonly firstLeft: number | null;
 }
 
-const PARKED = '$parked';
 const UNPARKED = '$unparked';
 const ANY = { kind: 'any' } as const;
 
@@ -54,7 +54,7 @@ export function parkedAppends(
 ): readonly StreamAppend[] {
   const { parked: streamId } = groupStreams(group);
   // Each refers to the event of the source, and has no copy of its content.
-  const events = parkings.map((parking) => jsonEvent(PARKED, parking));
+  const events = parkings.map((parking) => jsonEvent(PARKED_TYPE, parking));
   if (unparking === null) return events.length === 0 ? [] : [{ streamId, events, expectedVersion: ANY }];
   const { replayed, discarded, firstLeft } = unparking;
   for (const [reason, ids] of Object.entries({ replayed, discarded })) {

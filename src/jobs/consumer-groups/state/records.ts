@@ -9,6 +9,7 @@ import type { DeletionAppend } from '../../../domain/append.ts';
 import { DEFAULT_GROUP_SETTINGS, validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource, LastCheckpoint } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
+import { SECOND_VERSION_LEVEL } from '../../../domain/feature-level.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
 import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { jsonEvent } from '../../job-events.ts';
@@ -49,13 +50,15 @@ export interface GroupDefinition {
   readonly isStopped?: boolean;
   /** It is absent if there never was a seek. */
   readonly seek?: StoredSeek;
+  /** If the filter has gained types: the first source, and the progress at the last such change. */
+  readonly typesAdded?: { readonly source: GroupSource; readonly after: number | null };
 }
 
 /** What an update replaces. The consumer group keeps what is absent. */
 export type UpdatedGroup = Pick<
   GroupDefinition,
-  'name' | 'settings' | 'annotation' | 'startsAfter' | 'startsAt' | 'webhook' | 'isStopped' | 'seek'
->;
+  'name' | 'settings' | 'annotation' | 'startsAfter' | 'startsAt' | 'webhook' | 'isStopped' | 'seek' | 'typesAdded'
+> & { readonly source?: GroupSource };
 
 /** A change in the stream `$groups`. */
 export type GroupChange =
@@ -79,8 +82,8 @@ export function changeEvent(change: GroupChange): ProposedEvent {
       return jsonEvent(rest.settings.delayMillis === undefined ? CREATED : CREATED_DELAYED, rest, id);
     }
     case 'updated': {
-      const { name, settings, annotation, startsAfter, startsAt, webhook, isStopped, seek } = change;
-      return jsonEvent(UPDATED, { name, settings, annotation, startsAfter, startsAt, webhook, isStopped, seek });
+      const { kind: _, ...members } = change;
+      return jsonEvent(UPDATED, members);
     }
     case 'deleted':
       return jsonEvent(DELETED, {
@@ -89,6 +92,13 @@ export function changeEvent(change: GroupChange): ProposedEvent {
         startFlags: change.startFlags,
       });
   }
+}
+
+/** Returns the feature level that the change needs. A member below it would use another filter. */
+export function levelOf(change: GroupChange): number | undefined {
+  const source = change.kind === 'created' ? change.definition.source : null;
+  const hasBoth = source?.kind === 'all' && source.filter?.kind === 'query' && 'streamPrefix' in source.filter;
+  return hasBoth || 'source' in change ? SECOND_VERSION_LEVEL : undefined;
 }
 
 /**
@@ -105,7 +115,7 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
   try {
     const complete = { ...DEFAULT_GROUP_SETTINGS, ...(settings as Partial<GroupSettings>) };
     validateGroupSettings(complete, 'settings');
-    if (type === UPDATED) return { kind: 'updated', name, settings: complete, ...optional };
+    if (type === UPDATED) return { kind: 'updated', name, settings: complete, ...optional, ...gained(source, others) };
     if (type !== CREATED && type !== CREATED_DELAYED) return null;
     validateGroupSource(source as GroupSource, 'source');
     const definition = { name, source: source as GroupSource, settings: complete, id, ...optional };
@@ -115,6 +125,13 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
   } catch {
     return null;
   }
+}
+
+/** Throws if the source of an update is invalid. */
+function gained(source: unknown, { typesAdded }: Record<string, unknown>): Partial<UpdatedGroup> {
+  if (source === undefined) return {};
+  validateGroupSource(source as GroupSource, 'source');
+  return { source, typesAdded } as Partial<UpdatedGroup>;
 }
 
 function optionalIn(members: Record<string, unknown>): Partial<UpdatedGroup> {

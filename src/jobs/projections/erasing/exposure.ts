@@ -5,9 +5,15 @@
  * Invariant: an erasure is passed only if the projection provably holds nothing of its events. What
  * comes through the output of other projections is left to `erasure-reach.ts`.
  */
-import { decodeErasure, withoutRanges } from '../../../domain/removal/erasure.ts';
-import type { RevisionRange } from '../../../domain/removal/erasure.ts';
-import { isSystemStream, metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
+import { limits } from '../../../domain/limits.ts';
+import { decodeErasure, rangesWithout, RECLAIMED_EVENTS, withoutRanges } from '../../../domain/removal/erasure.ts';
+import type { Erasure, RevisionRange } from '../../../domain/removal/erasure.ts';
+import {
+  isSystemStream,
+  metadataStreamOf,
+  readMetadataRules,
+  subjectOf,
+} from '../../../domain/removal/stream-metadata.ts';
 import { erasuresIn, nullIfTombstoned, streamChunks } from '../store-events.ts';
 import { originOf } from './clearing.ts';
 import { PASSED_MIN } from './erasure-follower.ts';
@@ -15,7 +21,7 @@ import type { FollowerParts } from './erasure-follower.ts';
 import { LOOK_BACK } from './unknown-authors.ts';
 
 /** An erasure, by its revision in `$erasures`, with the events that are not ruled out yet. */
-interface Suspect {
+interface Suspect extends Pick<Erasure, 'fields'> {
   readonly revision: number;
   readonly streamId: string;
   ranges: readonly RevisionRange[];
@@ -45,9 +51,13 @@ async function nextSuspects(parts: FollowerParts): Promise<{ suspects: Suspect[]
   let examined = 0;
   for await (const [event, streamId] of erasuresIn(store, exposure.end, Math.min(erasuresEnd, relevantErasuresEnd))) {
     const { revision, position, data } = event;
-    if (streamId !== null && position >= emptyAt && mayKeep(streamId) && originOf(event) === null) {
-      const erased = decodeErasure(data)?.ranges ?? [];
-      const suspect = { revision, streamId, ranges: withoutRanges(erased, await removedBeforeReset(parts, streamId)) };
+    if (streamId === RECLAIMED_EVENTS) {
+      const isSuspect = position >= emptyAt && (await mayHaveReadRemoved(parts, mayKeep));
+      if (isSuspect) return { suspects: [...suspects, { revision, streamId, ranges: [] }], end: revision + 1 };
+    } else if (streamId !== null && position >= emptyAt && mayKeep(streamId) && originOf(event) === null) {
+      const { ranges: erased = [], fields } = decodeErasure(data) ?? {};
+      const ranges = withoutRanges(erased, await removedBeforeReset(parts, streamId));
+      const suspect = { revision, streamId, ranges, fields };
       if (await mayHaveHandled(parts, suspect)) suspects.push(suspect);
       examined += erased.length;
     }
@@ -57,13 +67,43 @@ async function nextSuspects(parts: FollowerParts): Promise<{ suspects: Suspect[]
   return { suspects, end: erasuresEnd };
 }
 
+/**
+ * Returns whether a stream may have lost events since the projection read them. An erasure that
+ * could not search the reclaimed events may have missed its matches among them.
+ */
+async function mayHaveReadRemoved(
+  { store, progress }: FollowerParts,
+  mayKeep: (streamId: string) => boolean,
+): Promise<boolean> {
+  for (let after: string | null = null; ;) {
+    const page = await store.listStreams(metadataStreamOf(''), after, limits.pageSize);
+    for (const { streamId: name, lastPosition } of page) {
+      const streamId = subjectOf(name) ?? name;
+      if (isSystemStream(streamId) || !mayKeep(streamId)) continue;
+      // It is null behind a tombstone.
+      const metadata = await store.metadata(streamId).catch(nullIfTombstoned);
+      const rules = metadata && readMetadataRules(metadata.data);
+      const keepsRemoving = (rules?.maxCount ?? rules?.maxAgeSeconds ?? null) !== null;
+      const hasRemoved = lastPosition >= progress.current.emptyAt && metadata?.removedBelow !== 0;
+      if (hasRemoved || (keepsRemoving && (await firstRevisionOf(store, streamId)) !== 0)) return true;
+    }
+    after = page.at(-1)?.streamId ?? null;
+    if (page.length < limits.pageSize) return false;
+  }
+}
+
+async function firstRevisionOf(store: FollowerParts['store'], streamId: string): Promise<number | null> {
+  for await (const [first] of streamChunks(store, streamId, 0)) if (first !== undefined) return first.revision;
+  return null;
+}
+
 /** Earlier erasures have passed, or lie before the reset. So their events are ruled out. */
 async function firstUnrepeated(parts: FollowerParts, suspects: readonly Suspect[]): Promise<number | null> {
   const end = suspects[0]?.revision ?? 0;
   const byStream = Map.groupBy(suspects, ({ streamId }): string | null => streamId);
   for await (const [{ data }, streamId] of erasuresIn(parts.store, Math.max(0, end - LOOK_BACK), end)) {
     for (const suspect of byStream.get(streamId) ?? []) {
-      suspect.ranges = withoutRanges(suspect.ranges, decodeErasure(data)?.ranges ?? []);
+      suspect.ranges = withoutRanges(suspect.ranges, rangesWithout(decodeErasure(data), suspect.fields));
     }
   }
   for (const suspect of suspects) if (await mayHaveHandled(parts, suspect)) return suspect.revision;
@@ -82,6 +122,7 @@ async function removedBeforeReset({ store, progress }: FollowerParts, streamId: 
 async function mayHaveHandled(parts: FollowerParts, { streamId, ranges }: Suspect): Promise<boolean> {
   const { store, feed, definition, progress } = parts;
   const { end, exposure, needsResetAfterErasure } = progress.current;
+  if (streamId === RECLAIMED_EVENTS) return true;
   if (needsResetAfterErasure) return ranges.length > 0;
   // An earlier script may have handled other types.
   const wasUpdated = definition.version !== exposure.version;

@@ -6,7 +6,7 @@
  */
 import type { StreamAppend } from '../../../domain/append.ts';
 import type { RemovedOutput } from '../../../domain/removal/erasure-advice.ts';
-import { decodeErasure, withoutRanges } from '../../../domain/removal/erasure.ts';
+import { decodeErasure, rangesWithout, withoutRanges } from '../../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../../domain/removal/erasure.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { StoreReads } from '../../../ports/store-reads.ts';
@@ -74,7 +74,7 @@ export class OpenNotes {
     for await (const [{ data, revision }, streamId] of erasuresIn(this.#store, this.#erasuresEnd, Infinity)) {
       signal.throwIfAborted();
       for (const note of byStream.get(streamId) ?? [])
-        note.left = withoutRanges(note.left, decodeErasure(data)?.ranges ?? []);
+        note.left = withoutRanges(note.left, rangesWithout(decodeErasure(data)));
       this.#erasuresEnd = revision + 1;
     }
     this.#open = this.#open.filter(({ left }) => left.length > 0);

@@ -16,6 +16,11 @@ function codeOf(text: string): string {
   return text.replace(NO_CODE, (token) => token.replace(/./g, ' '));
 }
 
+/** Replaces comments with spaces, so that lines stay. */
+export function withoutComments(text: string): string {
+  return text.replace(NO_CODE, (token) => (/^\/[/*]/.test(token) ? token.replace(/./g, ' ') : token));
+}
+
 /**
  * Finds the first use of a well-known name that scripts lack. In a handler, it would otherwise
  * fail only when a matching event arrives. KurrentDB accepts such names, and its scripts have them

@@ -48,6 +48,7 @@ export function statusInMemory(runner: Runner): Omit<ServerProjection, keyof Lag
     imported: checkpoint.imported !== null,
     owner: owner.user,
     version,
+    deployedVersion: definition.deployed?.version ?? 0,
     etag: etagOf(definition),
     status,
     error: fault === null ? lastError : faultText(fault),

@@ -261,10 +261,10 @@ function callContext(
   });
 }
 
-function clusterOf({ cluster, clock, logger, tlsOptional }: GrpcServerOptions): ServedCluster | null {
+function clusterOf({ cluster, groups, clock, logger, tlsOptional }: GrpcServerOptions): ServedCluster | null {
   if (cluster === undefined) return null;
   const { admin, forwardTls, risks = [], backups, readiness } = cluster;
   const connections = new LeaderConnections(forwardTls, clock, logger, tlsOptional);
   if (cluster.resolvesMembers === true) connections.prepareFor(admin);
-  return { admin, risks, backups, readiness, forwarder: new Forwarder(admin, connections, clock) };
+  return { admin, risks, backups, groups, readiness, forwarder: new Forwarder(admin, connections, clock) };
 }

@@ -209,8 +209,9 @@ export class CallGate {
       // A proxy's connection has many clients, so an earlier login on it vouches for nobody.
       const connection = address === peer ? callerOf(base) : base;
       const ignoredNames = (): readonly string[] => whyNamesAreIgnored(base);
-      const credentials = { authorization, address, connection, certificateNames: names, ignoredNames, managesCluster };
-      const caller = this.#access.authenticate(credentials);
+      const certificateEnd = (): number => 1000 * Date.parse(base.certificate?.valid_to ?? '');
+      const certificate = { certificateNames: names, certificateEnd, ignoredNames };
+      const caller = this.#access.authenticate({ authorization, address, connection, managesCluster, ...certificate });
       return caller instanceof Promise ? caller.catch(refuse).then(admit) : admit(caller);
     } catch (error) {
       return refuse(error);

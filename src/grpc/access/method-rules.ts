@@ -105,6 +105,7 @@ const access: Rules<typeof AccessService> = {
 const groups: Rules<typeof ConsumerGroupsService> = {
   createGroup: changesGroups,
   updateGroup: changesGroups,
+  addGroupTypes: changesGroups,
   deleteGroup: changesGroups,
   seekGroup: changesGroups,
   stopGroup: changesGroups,
@@ -126,6 +127,7 @@ const groups: Rules<typeof ConsumerGroupsService> = {
 const projections: Rules<typeof ProjectionsService> = {
   createProjection: changesProjections,
   updateProjection: changesProjections,
+  ensureProjection: changesProjections,
   replaceProjection: changesProjections,
   // A trial changes nothing, but the audit would otherwise not show that it has read events.
   tryProjection: changesProjections,

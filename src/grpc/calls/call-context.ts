@@ -12,6 +12,7 @@ import type { CancelTimer } from '../../lib/clock.ts';
 import type { CallObserver } from '../../telemetry/call-observer.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { StoreError } from '../../domain/errors.ts';
 import type { CallGate } from '../access/call-gate.ts';
 import { ClientTable } from './clients/client-table.ts';
 import { CallSlots } from './limits/call-slots.ts';
@@ -37,6 +38,8 @@ export interface LiveCall extends OpenCall {
   expire(): void;
   /** Called when the server is stopping. Endless calls end soon, all others finish. */
   drain(): void;
+  /** Ends the call with the error, unless it only concerns the cluster or the caller's account. */
+  refuseData(error: StoreError): void;
 }
 
 /** What calls use of `RequestIntake`. With workers, that runs in their threads. */
@@ -90,6 +93,7 @@ export class CallContext {
   readonly #live = new ChurningMap<LiveCall, LiveCall>();
   #cancelSweep: CancelTimer | null = null;
   #draining = false;
+  #refusal: StoreError | null = null;
 
   constructor(parts: {
     readonly clock: Clock;
@@ -150,6 +154,24 @@ export class CallContext {
     this.#draining = true;
     this.clients.stop();
     for (const call of this.#live.values()) call.drain();
+  }
+
+  /** Why calls that could reach the store's content are refused, or null if they are not. */
+  get refusal(): StoreError | null {
+    return this.#refusal;
+  }
+
+  /** Refuses the calls that could reach the store's content, and ends those in progress. */
+  close(refusal: StoreError): void {
+    this.#refusal = refusal;
+    // An append in progress may have taken effect.
+    const ended = new StoreError('OUTCOME_UNKNOWN', refusal.message, { reason: refusal.message });
+    for (const call of this.open) call.refuseData(ended);
+  }
+
+  /** Undoes {@link close}. */
+  reopen(): void {
+    this.#refusal = null;
   }
 
   /** One timer for all calls: one per call would cost more than the call's own work. */

@@ -35,6 +35,9 @@ const CALLER_GONE = new StoreError('CANCELLED', 'the caller went away', {
 /** An answer of this size fits into the default window of HTTP/2. */
 const SHORT_ANSWER_BYTES = 65_535;
 
+/** Probes, the discovery of members, and the repair of a cluster need only these. */
+const WITHOUT_DATA: readonly unknown[] = ['nothing', 'user', 'cluster-read', 'cluster-admin'];
+
 /** A call of one method. It is also the listener that gets the events of its {@link Call}. */
 export abstract class ServerCall extends IdentifiedCall implements LiveCall, IntakeCall, KeepingCall, ReadingCall {
   readonly expiresAt: number | null = null;
@@ -80,7 +83,12 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   /** The headers have arrived. */
   onReceiveMetadata(metadata: Metadata): void {
     if (this.context.gate !== null && this.rule?.needs === 'nothing') this.context.expendable.add(this.#base.stream);
-    this.receive(metadata, this.context.gate, this.method, this.#base);
+    if (this.context.refusal !== null) this.refuseData(this.context.refusal);
+    if (!this.#ended) this.receive(metadata, this.context.gate, this.method, this.#base);
+  }
+
+  refuseData(error: StoreError): void {
+    if (!WITHOUT_DATA.includes(this.rule?.needs)) this.fail(error);
   }
 
   protected enter(): void {

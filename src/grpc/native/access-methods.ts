@@ -7,6 +7,7 @@ import type { AccessControl } from '../../security/access-control.ts';
 import { checkTokenId } from '../../security/accounts/accounts.ts';
 import type { Accounts } from '../../security/accounts/accounts.ts';
 import type { StoredToken } from '../../security/access-events.ts';
+import { refuseOmissions } from '../../security/accounts/default-acl-document.ts';
 import { changePassword } from '../../security/accounts/change-password.ts';
 import type { Caller } from '../../security/caller.ts';
 import { listsOf } from '../../security/default-acl.ts';
@@ -127,8 +128,11 @@ function defaultAcl(accounts: Accounts, method: Define): Some<'setDefaultAcl' | 
   return {
     setDefaultAcl: method('setDefaultAcl', {
       target: ({ stream }) => stream,
-      run: ({ stream, document }, signal, call) =>
-        accounts.setDefaultAcl({ stream, document: Buffer.from(document) }, userOf(call), signal),
+      run: async ({ stream, document: text }, signal, call) => {
+        const document = Buffer.from(text);
+        refuseOmissions(stream, document);
+        await accounts.setDefaultAcl({ stream, document }, userOf(call), signal);
+      },
     }),
     removeDefaultAcl: method('removeDefaultAcl', {
       target: ({ view }) => view ?? '',

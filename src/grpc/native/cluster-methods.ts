@@ -3,7 +3,6 @@
  * changes and the list of members. Removing an unknown member succeeds, so that a client can repeat
  * the request after a lost response. Ids are never reused.
  */
-import type { Backups } from '../../ports/backups.ts';
 import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
 import { invalidArgument, validateText } from '../../domain/validate/validate-text.ts';
 import { parseHostPort } from '../../net/host-port.ts';
@@ -11,12 +10,14 @@ import { bindService } from '../calls/bind-service.ts';
 import type { Binder } from '../calls/bind-service.ts';
 import { discoveryMessage, memberMessage, stateMessage } from './cluster-state.ts';
 import { getErasure } from './erasure-status.ts';
+import type { ErasingParts } from './erasure-status.ts';
 import { listClients } from './list-clients.ts';
 import type { CallContext } from '../calls/call-context.ts';
 import { readRecords } from './read-records.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
 import { ClusterService, WatchResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { ClusterState } from '../../wire/gen/graveyar/v1/cluster.ts';
+import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { Projections } from '../../jobs/projections/projections.ts';
 import { StreamingCall } from '../calls/streaming-call.ts';
 import type { CallFactory } from '../calls/unary-call.ts';
@@ -34,23 +35,22 @@ const INVITATION_MILLIS = HOUR_MILLIS;
 const INVITATION_MAX_MILLIS = 7 * 24 * HOUR_MILLIS;
 
 /** The cluster of the server. */
-export interface ServedCluster {
-  readonly admin: ClusterAdmin;
+export interface ServedCluster extends ErasingParts {
   readonly forwarder: Forwarder;
   /** See `ClusterState.risks`. */
   readonly risks: readonly string[];
   /** See `ClusterState.notReady`. */
   readonly readiness?: { readonly notReady: string | null } | undefined;
-  /** Without this, the server sends no records, and has no archive. */
-  readonly backups?: Backups | undefined;
 }
 
 /** Creates the calls of each method. */
 export function clusterMethods(
-  { admin, forwarder, risks, backups, readiness }: ServedCluster,
+  cluster: ServedCluster,
+  pipeline: EventPipeline,
   projections: Projections | null,
   context: CallContext,
 ): Record<keyof typeof ClusterService, CallFactory> {
+  const { admin, forwarder, risks, backups, readiness } = cluster;
   const atLeader = bindService(ClusterService, forwarder);
   const here = bindService(ClusterService, null);
   const stateOf = (own: ClusterStatus): ClusterState => stateMessage(own, risks, backups?.archive());
@@ -71,7 +71,7 @@ export function clusterMethods(
       read: readNothing,
       run: (_request, signal, call) => listClients(admin.status(), { context, forwarder }, call, signal),
     }),
-    getErasure: atLeader('getErasure', getErasure(admin, backups, projections)),
+    getErasure: atLeader('getErasure', getErasure(cluster, pipeline, projections)),
     bootstrap: here('bootstrap', {
       check: ({ clusterId, memberId }) => [readClusterId(clusterId), required('member_id', memberId)] as const,
       run: ([clusterId, memberId], signal) => admin.bootstrap(clusterId, memberId, signal),

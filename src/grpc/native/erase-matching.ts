@@ -5,9 +5,18 @@
  */
 import { limits } from '../../domain/limits.ts';
 import { keyWarning } from '../../domain/query/key-warnings.ts';
-import { GENERAL_LIMITS } from '../../domain/removal/erasure-advice.ts';
+import {
+  GENERAL_LIMITS,
+  IN_OTHER_METADATA,
+  otherSpellingOf,
+  textStaysIn,
+} from '../../domain/removal/erasure-advice.ts';
+import { KEPT, KEPT_FIELDS, UNREACHED } from '../../domain/removal/erasure-remainders.ts';
+import { HIDDEN_NAME, unreachedIn } from '../../domain/removal/erasure.ts';
 import { ErasureSum } from '../../domain/removal/erasure-sum.ts';
 import type { StreamShare } from '../../domain/removal/erasure-sum.ts';
+import { addTypeFields } from '../../domain/removal/type-fields.ts';
+import type { TypeFields } from '../../domain/removal/type-fields.ts';
 import {
   invalidArgument,
   validateStreamId,
@@ -18,13 +27,16 @@ import { defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
+import type { CheckState } from '../../pipeline/erase/cursor.ts';
 import { eraseMatching } from '../../pipeline/erase/erase-matching.ts';
 import type { MatchingErasure, MatchingPage, Resumption } from '../../pipeline/erase/erase-matching.ts';
 import type { Found, Selection } from '../../pipeline/erase/find-targets.ts';
-import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
+import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { Backups } from '../../ports/backups.ts';
 import { EraseMatchingRequest, EraseMatchingResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import type { UnaryMethod } from '../calls/unary-call.ts';
+import { readFieldsAndReason } from './erasure-request.ts';
 import { toFieldValue } from './search-request.ts';
 
 type Request = MatchingErasure & { readonly pageToken: string };
@@ -33,17 +45,28 @@ type Request = MatchingErasure & { readonly pageToken: string };
 const PAGE_MILLIS = 1000;
 
 /** `system` has all rights. Each page first checks the caller's rights for the whole scope. */
-export function eraseMatchingMethod(system: CallerPipeline, clock: Clock): UnaryMethod<Request, EraseMatchingResponse> {
+export function eraseMatchingMethod(
+  system: EventPipeline,
+  clock: Clock,
+  backups?: Backups,
+): UnaryMethod<Request, EraseMatchingResponse> {
   return {
     read: readRequest,
     target: ({ prefix, dryRun }) => `${prefix}*${dryRun ? ' (dry run)' : ''}`,
     run: async (request, signal, { admitted }) => {
       const { prefix, condition, dryRun, pageToken } = request;
+      const fields = request.fields === undefined ? [] : [request.fields];
       const visibility = await admitted?.checkSelection(request, signal);
       // The token of a dry run, or of another selection or store, would skip matches.
-      const key = uuidOfName(JSON.stringify([system.identity?.lineage, prefix, condition, dryRun]));
+      const key = uuidOfName(JSON.stringify([system.identity?.lineage, prefix, condition, dryRun, ...fields]));
       const lateAt = clock.monotonicMillis() + PAGE_MILLIS;
-      const finder = { system, signal, isLate: () => clock.monotonicMillis() >= lateAt };
+      const { archived } = backups ?? {};
+      const finder = {
+        system,
+        signal,
+        archived: archived && ((position: number) => archived(position, signal)),
+        isLate: () => clock.monotonicMillis() >= lateAt,
+      };
       const earlier = pageToken === '' ? null : readToken(pageToken, key);
       return answerOf(request, await eraseMatching(request, earlier, finder, visibility), key);
     },
@@ -53,11 +76,15 @@ export function eraseMatchingMethod(system: CallerPipeline, clock: Clock): Unary
 
 function readRequest(message: Uint8Array): Request {
   const request = decodeRequest(EraseMatchingRequest, message);
-  const { reason, requestedBy, dryRun, pageToken, scan } = request;
+  const { selector, requestedBy, dryRun, pageToken, scan } = request;
   const selection = toSelection(request);
-  validateText(reason, dryRun ? 0 : 1, limits.erasureReasonBytes, () => 'reason');
+  const { fields, reason } = readFieldsAndReason(request, dryRun ? 0 : 1);
+  if (selector?.$case === 'tag' && fields?.all.tags.some((prefix) => prefix.startsWith(selector.tag))) {
+    const problem = 'has the whole tag that you select by, and the store keeps the names of erased fields forever';
+    throw invalidArgument('fields.tags', problem, 'a shorter prefix, such as customer: for customer:7');
+  }
   validateText(requestedBy, 0, limits.erasureRequesterBytes, () => 'requested_by');
-  return { ...selection, reason, requestedBy, dryRun, pageToken, scan };
+  return { ...selection, fields, reason, requestedBy, dryRun, pageToken, scan };
 }
 
 function toSelection({ selector, within }: EraseMatchingRequest): Selection {
@@ -83,7 +110,19 @@ function toSelection({ selector, within }: EraseMatchingRequest): Selection {
 
 function answerOf(
   request: Request,
-  { targets, next, position, appendedMeanwhile = false, advice, findings, near, hidden }: MatchingPage,
+  {
+    targets,
+    next,
+    position,
+    appendedMeanwhile = false,
+    advice,
+    findings,
+    near,
+    hidden,
+    isInOtherMetadata,
+    check,
+    refusal,
+  }: MatchingPage,
   key: string,
 ): EraseMatchingResponse {
   const { condition, dryRun } = request;
@@ -99,19 +138,40 @@ function answerOf(
     [dryRun ? 'earlierPosition' : 'position']: position ?? undefined,
     shares: condition === null ? [] : sharesOf(targets, streamIds),
     near,
+    kept: check ? [...KEPT, KEPT_FIELDS] : KEPT,
+    types: typesOf(check, (hidden?.size ?? 0) > 0),
     appendedMeanwhile,
     progress: condition === null ? undefined : { examined, remaining: next.end - examined, advice, findings },
     warnings: [
+      ...fieldWarnings(check, refusal),
+      ...(isDone && next.unreached !== undefined ? [UNREACHED[next.unreached]] : []),
+      ...(isInOtherMetadata === true ? [IN_OTHER_METADATA] : []),
       ...searchWarnings(request),
       // This reveals nothing: all ids contain the prefix, and who may search may read all ids.
       ...keptTextWarnings(request, selectedIds),
-      ...(dryRun ? [GENERAL_LIMITS.conditions] : []),
+      ...(dryRun ? [GENERAL_LIMITS[check ? 'fields' : 'conditions']] : []),
     ],
   };
   // With several pages, only the client knows the sums.
   const isWhole = isDone && request.pageToken === '';
   const summary = isWhole ? new ErasureSum().add({ ...answer, warnings: [] }).warnings : [];
   return { ...answer, warnings: [...summary, ...answer.warnings], summaryWarnings: summary.length };
+}
+
+function fieldWarnings(check: MatchingPage['check'], refusal: Error | null): string[] {
+  const refused = refusal === null ? [] : [`the erasure will be refused: ${refusal.message}`];
+  return [
+    ...refused,
+    ...Array.from(check?.keepsText ?? [], textStaysIn),
+    ...Array.from(check?.misspelt ?? [], otherSpellingOf),
+  ];
+}
+
+/** The counts of a page are not kept by stream, so one hidden stream hides all their types. */
+function typesOf(check: MatchingPage['check'], isHidden: boolean): EraseMatchingResponse['types'] {
+  const sums = new Map<string, TypeFields>();
+  for (const one of check?.types.values() ?? []) addTypeFields(sums, isHidden ? { ...one, type: HIDDEN_NAME } : one);
+  return Array.from(sums.values(), (one) => ({ ...one, fields: [...one.fields] }));
 }
 
 function sharesOf(targets: Found['targets'], streamIds: readonly string[]): StreamShare[] {
@@ -125,14 +185,18 @@ function sharesOf(targets: Found['targets'], streamIds: readonly string[]): Stre
 
 /** Says what the search cannot find. */
 function searchWarnings({ condition }: Selection): string[] {
-  if (condition === null) return [];
-  if (condition.kind !== 'data' && condition.kind !== 'metadata') return [GENERAL_LIMITS.removed];
-  return [keyWarning(condition.keys) ?? [], GENERAL_LIMITS[condition.kind], GENERAL_LIMITS.removed].flat();
+  if (condition?.kind !== 'data' && condition?.kind !== 'metadata') return [];
+  return [keyWarning(condition.keys) ?? [], GENERAL_LIMITS[condition.kind]].flat();
 }
 
 /** Names the places that contain the selector's text, and that no erasure reaches. */
-function keptTextWarnings({ text, reason, requestedBy }: Request, streamIds: readonly string[]): string[] {
-  const places = { 'a stream id': streamIds, 'the reason': [reason], "the requester's name": [requestedBy] };
+function keptTextWarnings({ text, reason, requestedBy, fields }: Request, streamIds: readonly string[]): string[] {
+  const places = {
+    'a stream id': streamIds,
+    'the reason': [reason],
+    "the requester's name": [requestedBy],
+    'the name of an erased field': Object.values(fields?.all ?? {}).flat(),
+  };
   return Object.entries(places)
     .filter(([, kept]) => kept.some((one) => one.toLowerCase().includes(text.toLowerCase())))
     .map(([place]) => `the text that you select by stays in ${place}, which the store keeps forever`);
@@ -141,12 +205,24 @@ function keptTextWarnings({ text, reason, requestedBy }: Request, streamIds: rea
 function readToken(token: string, key: string): Resumption {
   const fields = parseObject(Buffer.from(token, 'base64url').toString()) ?? {};
   const { phase, after, end, from, position, count } = fields;
-  const isPhase = phase === 'streams' || phase === 'deleted' || phase === 'search';
+  const isPhase =
+    phase === 'streams' || phase === 'deleted' || phase === 'search' || phase === 'removed' || phase === 'meanwhile';
   const isCursor = isPhase && (after === null || typeof after === 'string') && isPosition(end) && isPosition(from);
   if (fields['key'] === key && isCursor && (position === null || isPosition(position))) {
-    return { next: { phase, after, end, from, count: isCount(count) ? count : undefined }, position };
+    const notes = {
+      count: isCount(count) ? count : undefined,
+      passedReclaimed: fields['passedReclaimed'] === true,
+      unreached: unreachedIn(fields),
+      check: checkStateIn(fields['check']),
+    };
+    return { next: { phase, after, end, from, ...notes }, position };
   }
   throw invalidArgument('page_token', 'belongs to another request or store', 'none, to begin again');
+}
+
+function checkStateIn(value: unknown): CheckState | undefined {
+  const { missing, seen } = { ...(value as object) } as Partial<Record<keyof CheckState, unknown>>;
+  return Array.isArray(missing) && isPosition(seen) ? { missing: missing.map(String), seen } : undefined;
 }
 
 function isCount(value: unknown): value is [number, number, number] {

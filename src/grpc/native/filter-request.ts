@@ -18,14 +18,16 @@ const linearizable: ReadConsistency = { kind: 'linearizable' };
 
 /**
  * The filter, validated; null when the message is not set. Throws INVALID_ARGUMENT with a field
- * path that begins with `path`, also for a search. See `validateFilter` for `takesFields`.
+ * path that begins with `path`, also for a search that is more than a stream prefix with a query.
+ * See `validateFilter` for `takesFields`.
  */
 export function toFilter(message: FilterMessage | undefined, path: string, takesFields = false): Filter | null {
   if (message === undefined) return null;
-  if (message.kind?.$case === 'search') {
-    throw invalidArgument(`${path}.search`, 'is possible only in reads and subscriptions', KINDS);
-  }
   const filter = filterOf(message, path);
+  if (filter === null && message.kind?.$case === 'search') {
+    const rule = `${KINDS}, or a search of exactly one stream_prefix and one query`;
+    throw invalidArgument(`${path}.search`, 'is possible only in reads and subscriptions', rule);
+  }
   if (filter === null) throw invalidArgument(path, 'has no field set', `${KINDS}; in reads also search`);
   validateFilter(filter, path, takesFields);
   return filter;

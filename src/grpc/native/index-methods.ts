@@ -2,6 +2,7 @@
  * The methods of the Indexes service. Each member lists its own indexes, and the leader answers
  * changes.
  */
+import type { IndexDefinition } from '../../domain/query/index-definition.ts';
 import { withIndex, withoutIndex, withSwitch } from '../../domain/validate/index-changes.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
@@ -39,8 +40,7 @@ export function indexMethods(catalog: IndexCatalog, cluster: ServedCluster | nul
       run: ({ name, field, types }, signal) =>
         catalog.change((choices) => {
           if (field === undefined) throw invalidArgument('field', 'is missing', 'a path as data or metadata');
-          const path = field.$case === 'data' ? field.data : field.metadata;
-          return withIndex(choices, { name, source: field.$case, paths: [path], types: types?.names ?? null });
+          return withIndex(choices, { name, ...fieldOf(field), types: types?.names ?? null });
         }, signal),
     }),
     dropIndex: atLeader('dropIndex', {
@@ -56,4 +56,12 @@ export function indexMethods(catalog: IndexCatalog, cluster: ServedCluster | nul
         }, signal),
     }),
   };
+}
+
+function fieldOf(field: NonNullable<wire.CreateIndexRequest['field']>): Pick<IndexDefinition, 'source' | 'paths'> {
+  if (field.$case === 'data') return { source: 'data', paths: [field.data] };
+  if (field.$case === 'metadata') return { source: 'metadata', paths: [field.metadata] };
+  return field.$case === 'dataPaths'
+    ? { source: 'data', ...field.dataPaths }
+    : { source: 'metadata', ...field.metadataPaths };
 }

@@ -58,13 +58,16 @@ export function readSetMetadata(message: Uint8Array): Append {
   const { streamId, backdatedMetadata, metadata = backdatedMetadata, expectedVersion, id } = request;
   validateUserStreamId(streamId, () => 'stream_id');
   if (metadata === undefined) throw invalidArgument('metadata', 'must be set');
-  const acl = metadata.acl === undefined ? null : givenLists((list) => metadata.acl?.[list]?.names);
-  const document = writeDocument({ ...metadata, acl });
+  const acl = givenLists((list) => metadata.acl?.[list]?.names);
+  const document = writeDocument({ ...metadata, acl: Object.keys(acl).length === 0 ? null : acl });
   const part = changePart(streamId, id, 'id', toVersion(expectedVersion, 'expected_version'), document);
   const store = toStoreIdentity(request.store, 'store');
   // The leader raises the earliest time to that of the newest event.
   const time = metadata === backdatedMetadata ? { createdAt: 1 } : {};
-  return { streams: [{ ...part, ...time, change: 'set', store }], condition: null };
+  return {
+    streams: [{ ...part, ...time, change: 'set', omitsAcl: metadata.acl === undefined, store }],
+    condition: null,
+  };
 }
 
 /** The SetStreamMetadataResponse message. */

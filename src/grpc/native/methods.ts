@@ -12,6 +12,7 @@ import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
 import { eraseEvents, eraseStream, setMetadata } from '../../pipeline/system/stream-changes.ts';
 import type { StreamChange } from '../../pipeline/system/stream-changes.ts';
 import type { AccessControl } from '../../security/access-control.ts';
+import { NEEDS } from '../../security/decide.ts';
 import type { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import { bindService } from '../calls/bind-service.ts';
 import type { Binder } from '../calls/bind-service.ts';
@@ -40,7 +41,7 @@ import { indexMethods } from './index-methods.ts';
 import { projectionMethods } from './projection-methods.ts';
 import { groupMethods } from './consumer-groups/group-methods.ts';
 import { eraseMatchingMethod } from './erase-matching.ts';
-import { encodeErased, readEraseEvents, readEraseStream } from './erasure-request.ts';
+import { checkedAppend, encodeErased, readEraseEvents, readEraseStream } from './erasure-request.ts';
 import { encodeHealth, readHealthRequest } from '../health.ts';
 import type { Health } from '../health.ts';
 import { encodeStreamPage, readListStreamsRequest } from './list-streams-request.ts';
@@ -179,7 +180,12 @@ function metadataMethods(
     deleteStream: atLeader('deleteStream', { read: readDeleteStream, run, encode: encodeDeleteStream, target }),
     eraseEvents: atLeader('eraseEvents', {
       read: readEraseEvents,
-      run: making(eraseEvents),
+      run: async ({ named, ...append }, signal, call) => {
+        if (named === undefined) return making(eraseEvents)(append, signal, call);
+        // The check would tell any caller which fields the events have.
+        await call.admitted?.checkStream(NEEDS.erase, target(append));
+        return making(eraseEvents)(await checkedAppend(append, named, pipeline, signal), signal, call);
+      },
       encode: encodeErased,
       target,
     }),
@@ -195,9 +201,10 @@ function metadataMethods(
 function eventStore(
   pipeline: EventPipeline,
   pipelineOf: PipelineOf,
-  forwarder: Forwarder | null,
+  cluster: ServedCluster | null,
   { clock }: CallContext,
 ): Record<keyof typeof EventStoreService, CallFactory> {
+  const forwarder = cluster?.forwarder ?? null;
   const atLeader = bindService(EventStoreService, forwarder);
   const acrossStreams = (run: typeof countEvents): CallFactory =>
     streaming({
@@ -229,7 +236,10 @@ function eventStore(
     }),
     ...metadataMethods(pipeline, pipelineOf, atLeader),
     // A repetition would not report what the first attempt has erased, so the client makes it.
-    eraseMatching: atLeader('eraseMatching', { ...eraseMatchingMethod(pipeline, clock), repeatable: false }),
+    eraseMatching: atLeader('eraseMatching', {
+      ...eraseMatchingMethod(pipeline, clock, cluster?.backups),
+      repeatable: false,
+    }),
     listStreams: unary({
       read: readListStreamsRequest,
       run: (request, signal, call) => pipelineOf(call).listStreams(request, signal),
@@ -282,7 +292,7 @@ export function directMethods(parts: ServedParts, context: CallContext, more: Mo
   const pipelineOf = pipelineForCalls(pipeline, context);
   const { eventStore: storeRules, cluster: clusterRules, access: accessRules, health: healthRules } = METHOD_RULES;
   const methods = [
-    ...bind(EventStoreService, eventStore(pipeline, pipelineOf, forwarder, context), storeRules, context),
+    ...bind(EventStoreService, eventStore(pipeline, pipelineOf, cluster, context), storeRules, context),
     ...(groupsOf === null
       ? []
       : bind(ConsumerGroupsService, groupMethods(groupsOf, forwarder), METHOD_RULES.groups, context)),
@@ -293,7 +303,7 @@ export function directMethods(parts: ServedParts, context: CallContext, more: Mo
     ...bind(HealthService, healthChecks(health), healthRules, context),
     ...(cluster === null
       ? []
-      : bind(ClusterService, clusterMethods(cluster, projections, context), clusterRules, context)),
+      : bind(ClusterService, clusterMethods(cluster, pipeline, projections, context), clusterRules, context)),
     ...(access === null ? [] : bind(AccessService, accessMethods(access, forwarder), accessRules, context)),
     ...more(parts, context),
   ];

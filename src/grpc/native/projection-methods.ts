@@ -44,6 +44,9 @@ export function projectionMethods(job: Projections, forwarder: Forwarder | null)
     replaceProjection: method('replaceProjection', async ({ name, ...change }, call) => ({
       etag: await job.update(name, change, call),
     })),
+    ensureProjection: method('ensureProjection', async (request, call) => ({
+      deployedVersion: await job.ensure(request, call),
+    })),
     tryProjection: method('tryProjection', async (request, call) => {
       const report = await job.try(request, call);
       const outcome = (TRIAL_OUTCOMES.indexOf(report.outcome) + 1) as wire.TrialOutcome;
@@ -91,6 +94,7 @@ function messageOf({ status, position, logs, ...rest }: ServerProjection): wire.
     status: (PROJECTION_STATUSES.indexOf(status) + 1) as wire.ProjectionStatus,
     ...failureOf(rest),
     etag: rest.etag ?? '',
+    deployedVersion: rest.deployedVersion ?? 0,
     declaredBy: rest.declaredBy ?? '',
     position: position ?? undefined,
     logs: [...logs],

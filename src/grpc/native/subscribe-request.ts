@@ -20,8 +20,10 @@ const end: SubscriptionStart = { kind: 'end' };
 /** Reads a SubscribeRequest message. Throws INVALID_ARGUMENT. */
 export function readSubscribeRequest(message: Uint8Array): SubscriptionTarget {
   const request = decodeRequest(SubscribeRequest, message);
-  const { target } = request;
+  const { target, anyStore = false } = request;
   const store = toStoreIdentity(request.store, 'store');
+  if (anyStore && store !== undefined) throw invalidArgument('any_store', 'is set together with store', 'one of them');
+  const needsStore = !anyStore;
   switch (target?.$case) {
     case 'stream': {
       const { streamId, start } = target.stream;
@@ -31,6 +33,7 @@ export function readSubscribeRequest(message: Uint8Array): SubscriptionTarget {
         streamId,
         start: start?.$case === 'afterRevision' ? after(start.afterRevision) : startOf(start),
         store,
+        needsStore,
       };
     }
     case 'all': {
@@ -42,6 +45,7 @@ export function readSubscribeRequest(message: Uint8Array): SubscriptionTarget {
         includeRemovals,
         start: start?.$case === 'afterPosition' ? after(start.afterPosition) : startOf(start),
         store,
+        needsStore,
       };
     }
     case undefined:

@@ -18,6 +18,7 @@ import { fieldComments } from '../../wire/gen/field-comments.ts';
 import type { JsonSchema } from '../json/field-forms.ts';
 
 const REQUIRED = new Set([
+  'AddGroupTypesRequest.filter',
   'AppendEventRequest.events',
   'AppendEventRequest.streamId',
   'ChangePasswordRequest.currentPassword',
@@ -30,7 +31,9 @@ const REQUIRED = new Set([
   'CreateWebhookRequest.group',
   'CreateWebhookRequest.webhook',
   'DeleteStreamRequest.streamId',
-  'EraseEventsRequest.reason',
+  'DiscardParkedRequest.selection',
+  'EnsureProjectionRequest.script',
+  'EnsureProjectionRequest.version',
   'EraseStreamRequest.reason',
   'Event.type',
   'Grant.streams',
@@ -73,8 +76,10 @@ const BOUNDS: Readonly<Record<string, JsonSchema>> = {
   reason: text(1, limits.erasureReasonBytes),
   requestedBy: text(0, limits.erasureRequesterBytes),
   'EraseMatchingRequest.reason': text(0, limits.erasureReasonBytes),
+  'FieldErasure.reason': text(0, limits.erasureReasonBytes),
   'AppendEventRequest.events': { minItems: 1, maxItems: limits.eventsPerAppend },
   'AppendTransactionRequest.appends': { maxItems: limits.streamsPerTransaction },
+  'EnsureProjectionRequest.version': { minimum: 1 },
   'AppendTransactionRequest.deletions': { maxItems: limits.streamsPerTransaction },
   'ChangePasswordRequest.newPassword': password,
   'CreateGroupRequest.name': groupName,
@@ -131,6 +136,7 @@ const BOUNDS: Readonly<Record<string, JsonSchema>> = {
   'SetUserRequest.password': password,
   'SetUserRequest.roles': { maxItems: limits.rolesPerUser },
   'StartGroupRequest.name': groupName,
+  'AddGroupTypesRequest.name': groupName,
   'StopGroupRequest.name': groupName,
   'StoreIdentity.clusterId': text(1, STORE_ID_BYTES_MAX),
   'StoreIdentity.lineage': text(1, STORE_ID_BYTES_MAX),
@@ -151,11 +157,12 @@ const BOUNDS: Readonly<Record<string, JsonSchema>> = {
 /** Replaces comments of the protos that do not hold for JSON, or that need their surroundings. */
 const TEXTS: Readonly<Record<string, string>> = {
   'EraseEventsRequest.all': 'Erases all events that the stream has now. A request needs either this or ranges.',
+  'EraseEventsRequest.reason': 'Why, for the audit. It is kept forever. A request needs either this or fields.reason.',
   'CreateGroupRequest.source':
-    'What it delivers: either streamId or all. Required without a delay. Cannot be changed later.',
+    'What it delivers: either streamId or all. Required without a delay. Later, its filter can only gain types.',
   'Event.id': 'UUID by which the server recognises a retry; unique within the stream. Not set: a random one.',
   'GroupSettings.parkedPolicy':
-    'For ordered and by-tag: whether later events are delivered or held after a parked one.',
+    'For ordered and by-tag: whether later events are delivered or held after a parked one. Default: hold.',
   'GroupSettings.strategy': 'How events are shared among the consumers. Default: ordered.',
   'ParkedSelection.ids': 'Only these parked events. An empty list selects none. Not set: any. Unknown ids are ignored.',
   'RevisionRange.from': 'The first revision. Not set: 0.',

@@ -109,6 +109,8 @@ async function subscription(served: ServedRequest): Promise<{ request: Subscribe
   if (target.$case === 'stream') {
     const { start } = target.stream;
     // The first id needs a revision, which a subscription from the end does not tell.
+    // That revision is of the store as it is now.
+    if (after === undefined && start?.$case === 'end') request.anyStore = request.store === undefined;
     after ??= start?.$case === 'end' ? await lastRevision(served) : (start?.afterRevision ?? -1);
     target.stream.start = after < 0 ? undefined : { $case: 'afterRevision', afterRevision: after };
     return { request, after };
@@ -125,6 +127,10 @@ function resumption({ request: { headers } }: ServedRequest, request: SubscribeR
   if (id === '') return undefined;
   const [, place, clusterId, lineage = ''] = EVENT_ID.exec(id) ?? [];
   if (place === undefined) throw invalidArgument('Last-Event-ID', 'is not an id that this route has sent');
-  if (clusterId !== undefined) request.store = { clusterId: unescape(clusterId), lineage: unescape(lineage) };
+  if (clusterId !== undefined) {
+    request.store = { clusterId: unescape(clusterId), lineage: unescape(lineage) };
+    // An EventSource repeats its first URL.
+    request.anyStore = false;
+  }
   return Number(place);
 }

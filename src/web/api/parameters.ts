@@ -106,7 +106,7 @@ function fieldParameters(route: ApiRoute): [string, Accepted][] {
     if (name.startsWith('filter.search.') || name.includes('.withFields.')) return [];
     if (name in WHERE) return [[name, { ...leaf, schema: { ...leaf.schema, description: WHERE[name] } }]];
     // A subscription has two targets, and its route stands for one of them.
-    const isOtherTarget = route.answer === 'live' && name === path && !name.startsWith('store.');
+    const isOtherTarget = route.answer === 'live' && name === path && !name.startsWith('store.') && name !== 'anyStore';
     return isOtherTarget || (onlyPath && !pathNames(route).includes(name)) ? [] : [[name, leaf]];
   });
 }

@@ -28,10 +28,20 @@ interface Named {
 
 const SUFFIXES = Object.keys(PAYLOAD_FORMS) as readonly Named['suffix'][];
 /**
- * Protobuf cannot tell an empty list of ids from none, which selects all events. This selects those
- * that were parked before 1970, so the leader still checks the group and the rights.
+ * Protobuf cannot tell an empty list of ids from none, which does not narrow a selection. This
+ * selects the events that were parked before 1970, so the leader still checks the group and the
+ * rights.
  */
 const NO_PARKED_EVENTS = { before: { seconds: 0n } };
+/** These fields narrow what a call destroys. A value that is null by mistake must not widen it. */
+const NOT_NULLABLE: Readonly<Record<string, string>> = {
+  'EraseMatchingRequest.within': 'a prefix; leave the field out to erase in all streams',
+  'EraseMatchingRequest.fields': 'an object; leave the field out to erase whole events',
+  'EraseEventsRequest.fields': 'an object; leave the field out to erase whole events',
+  'ParkedSelection.ids': 'a list; leave the field out to select by other fields',
+  'RevisionRange.from': 'a revision',
+  'RevisionRange.to': 'a revision',
+};
 const known = new WeakMap<DescMessage, ReadonlyMap<string, Named>>();
 
 /** Throws INVALID_ARGUMENT. */
@@ -72,18 +82,17 @@ function readObject(type: DescMessage, input: RequestValue, path: string, notes:
     givenAs.set(key, name);
     values[key] = field.oneof === undefined ? value : { case: field.localName, value };
   }
-  if (type.typeName === 'graveyar.v1.ParkedSelection' && isDeepStrictEqual(values['ids'], [])) return NO_PARKED_EVENTS;
+  if (type.typeName === 'graveyar.v1.ParkedSelection' && isDeepStrictEqual(values['ids'], []))
+    return { ...values, ...NO_PARKED_EVENTS };
   if (type.typeName !== 'graveyar.v1.Event') return values;
   const form = names.get(givenAs.get('data') ?? '')?.suffix;
   notes.madeIds ||= values['id'] === undefined;
   return { id: randomUUID(), contentType: form === undefined ? '' : PAYLOAD_FORMS[form], ...values };
 }
 
-/** A caller whose tenant is null by mistake must not erase in the streams of all tenants. */
 function checkNullable({ parent, name }: DescField, path: string): void {
-  if (parent.typeName === 'graveyar.v1.EraseMatchingRequest' && name === 'within') {
-    throw invalidArgument(path, 'is null', 'a prefix; leave the field out to erase in all streams');
-  }
+  const rule = NOT_NULLABLE[`${parent.name}.${name}`];
+  if (rule !== undefined) throw invalidArgument(path, 'is null', rule);
 }
 
 function readField(field: DescField, input: RequestValue, path: string, notes: { madeIds: boolean }): unknown {

@@ -177,7 +177,7 @@ describe('limits over the wire', () => {
     expect(info).toMatchObject({ code: 'INVALID_ARGUMENT', details: { invalidArgument: { field: 'events' } } });
   });
 
-  it('requestBytes: the transport rejects a larger message before it is complete', async () => {
+  it('requestBytes: the SDK sends no larger message, and names the field', async () => {
     const error: unknown = await client
       .append(
         stream(),
@@ -185,7 +185,8 @@ describe('limits over the wire', () => {
       )
       .catch((reason: unknown) => reason);
     expect(error).toBeInstanceOf(InvalidArgumentError);
-    expect((error as InvalidArgumentError).field).toBe('request');
+    expect((error as InvalidArgumentError).field).toBe('events');
+    expect(String(error)).toContain('at most 67,108,864 bytes');
   });
 
   it('all have a case here', () => {
@@ -204,6 +205,8 @@ describe('limits over the wire', () => {
       ...['searchConditions', 'searchTextBytes', 'searchKeys', 'searchKeyBytes', 'searches'],
       // test/contract/search/index-admin.test.ts
       ...['fieldIndexes', 'indexNameBytes', 'indexTypes'],
+      // test/contract/erase-fields.slow.test.ts
+      ...['erasureFields', 'importedErasedFields'],
       // test/integration/projections
       ...['projections', 'projectionNameBytes'],
     ]);

@@ -44,7 +44,7 @@ it('tells the fates that the caller may see, and says what it cannot know', asyn
   }
   await expect.poll(() => states(admin, 'own-1')).toMatchObject({ own: 'handled', tagged: 'handled' });
   expect(await states(admin, 'own-hidden')).toMatchObject({ own: 'not-selected' });
-  await client.setStreamMetadata('own-hidden', {});
+  await client.setStreamMetadata('own-hidden', { acl: {} });
   expect(await states(owner, 'own-hidden')).toMatchObject({ own: 'unknown' });
   await admin.ok('POST /streams/own-1/erase-events', { all: true, reason: 'asked' });
   expect(await states(admin, 'own-1')).toMatchObject({ tagged: 'unknown', other: 'not-selected' });

@@ -44,9 +44,10 @@ const BODIES: Readonly<Record<string, object>> = {
   '/groups': { name: 'n', source: { all: { filter: { typePrefix: 't' } } } },
   '/groups/{name}': { settings: { retriesMax: 1, acknowledgeMillis: 100, tagPrefix: 'a' } },
   '/groups/{group}/parked/replay': { selection: { ids: [1] } },
-  '/groups/{group}/parked/discard': { selection: { ids: [1] } },
+  '/groups/{group}/parked/discard': { selection: { all: true } },
   '/groups/{group}/parked/unpark': { selection: { ids: [1] }, filter: { stream: 's', type: 't', reason: 'r' } },
   '/groups/{name}/seek': { end: true, dryRun: true },
+  '/groups/{name}/types': { filter: { typePrefix: 't' } },
   '/groups/{name}/stop': {},
   '/groups/{name}/start': {},
   '/groups/{name}/webhook': { webhook: { requestsMax: 1, overlapMillis: 1 } },
@@ -58,6 +59,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/projections/{name}': { emit: true },
   'PUT /projections/{name}': { etag: 'e', emit: true },
   '/projections/{name}/try': { script: 'fromStream("s").when({ t() {} })', limit: 1 },
+  '/projections/{name}/ensure': { script: 'fromStream("s").when({ t() {} })', version: 1 },
   '/projections/{name}/start': {},
   '/projections/{name}/stop': {},
   '/projections/{name}/reset': {},
@@ -67,14 +69,16 @@ const BODIES: Readonly<Record<string, object>> = {
   '/password': { currentPassword: ADMIN.password, newPassword: ADMIN.password },
   '/users/{name}': { password: 'long enough' },
   '/roles/{name}': { grants: [{ actions: ['read'], streams: 's' }] },
-  '/default-acl': { stream: '$settings', document: '{}' },
+  '/default-acl': { stream: '$all', document: '{}' },
   '/tokens': { user: 'admin', description: 'd', validMillis: 1 },
 };
 /** Each is one of several fields of which a request needs one. Only the text says that. */
 const ALTERNATIVES = [
   'data missing',
   'end missing',
+  'filter typePrefix missing',
   'ranges missing',
+  'selection all missing',
   'tag missing',
   'condition query missing',
   'group source streamId missing',
@@ -83,8 +87,8 @@ const ALTERNATIVES = [
   'source all missing',
   'source all filter typePrefix missing',
 ];
-/** Only a new webhook needs these fields. */
-const NEEDED_AT_FIRST = ['webhook url missing', 'webhook secret missing'];
+/** Only a new webhook needs the first two fields, and only a stream with an ACL needs the last. */
+const NEEDED_AT_TIMES = ['webhook url missing', 'webhook secret missing', 'metadata acl missing'];
 
 function* variants(value: unknown, outer: Schema): Generator<Variant> {
   const schema = components.schemas[outer.$ref?.split('/').at(-1) ?? ''] ?? outer;
@@ -130,7 +134,9 @@ it('requires and bounds the fields of each body as the server does', async () =>
     )) {
       const answer = await api.failure(`${verb} ${path.replace(/\{\w+\}/, 'n')}`, body as object);
       if (path === '/indexes') await client.indexes.drop('i');
-      const isValid = isAllowed && ![...ALTERNATIVES, ...NEEDED_AT_FIRST].includes(change);
+      // An erasure of fields has its reason inside them.
+      const lacksReason = path.endsWith('/erase-events') && change === 'reason missing';
+      const isValid = isAllowed && !lacksReason && ![...ALTERNATIVES, ...NEEDED_AT_TIMES].includes(change);
       if (!(isValid ? /^(200|404 STREAM|404 PROJECTION|409)/ : /^40[01]/).test(answer))
         disagreements.push(`${path}, ${change}: ${answer}`);
     }

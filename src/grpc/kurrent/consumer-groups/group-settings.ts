@@ -10,6 +10,7 @@ import {
   isByCorrelation,
 } from '../../../domain/consumer-group.ts';
 import type { GroupSettings, GroupStrategy } from '../../../domain/consumer-group.ts';
+import { impliedPolicy } from '../../../domain/parked-policy.ts';
 import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
 import { givenValue, storedValue, tuningOf } from '../../../jobs/consumer-groups/state/tuning.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
@@ -104,7 +105,7 @@ export function toGroupSettings(settings: PersistentSettings, before: GroupSetti
   const inFlightMax = Math.min(GROUP_RANGES.inFlightMax.max, Math.floor(HELD_EVENTS_MAX / consumersMax));
   const strategy = STRATEGIES[settings.strategy] ?? DEFAULT_GROUP_SETTINGS.strategy;
   const ownPrefix = before === null || isByCorrelation(before) ? '' : before.tagPrefix;
-  return {
+  const changed = {
     ...(before ?? { ...DEFAULT_GROUP_SETTINGS, firstRetryMillis: 0, longestRetryMillis: 0 }),
     strategy,
     tagPrefix: strategy === 'by-tag' ? CORRELATION_ID : ownPrefix,
@@ -116,6 +117,7 @@ export function toGroupSettings(settings: PersistentSettings, before: GroupSetti
     checkpointMillis: storedValue('checkpointMillis', settings.checkpointAfterMillis),
     bufferEvents: storedValue('bufferEvents', settings.historyBufferSize),
   };
+  return { ...changed, parkedPolicy: impliedPolicy(changed, changed.parkedPolicy) };
 }
 
 /**

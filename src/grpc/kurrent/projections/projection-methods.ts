@@ -26,6 +26,7 @@ import type { StoreParts } from '../parts.ts';
 import { detailsOf, unstoredDetails } from './statistics.ts';
 
 const NO_FIELDS = new Uint8Array(0);
+const STATE_DEPTH_MAX = 1000;
 
 /** Creates the calls of each method. */
 export function projectionMethods(
@@ -41,7 +42,7 @@ export function projectionMethods(
       const shown = json === found?.state ? kurrentStateJson(json) : json;
       if ((json === 'null' || shown !== json) && (await job.get(name, call)).kurrentRules)
         json = json === 'null' ? '{}' : shown;
-      return wire.StateResp.encode({ state: JSON.parse(json) as unknown }).finish();
+      return wire.StateResp.encode({ state: parseShallow(json, part) }).finish();
     });
   return {
     create: method(readCreate, async (projection, call, deadline) => {
@@ -89,6 +90,18 @@ export function projectionMethods(
       },
     ),
   };
+}
+
+/** This API sends a state as nested messages, whose encoder uses the stack for each level. */
+function parseShallow(json: string, part: string): unknown {
+  const value: unknown = JSON.parse(json);
+  let depth = 0;
+  const isNested = (one: unknown): one is object => typeof one === 'object' && one !== null;
+  for (let level = [value].filter(isNested); level.length > 0; depth += 1)
+    level = level.flatMap((one): unknown[] => Object.values(one)).filter(isNested);
+  if (depth <= STATE_DEPTH_MAX) return value;
+  const rule = `at most ${STATE_DEPTH_MAX} levels in KurrentDB's API; "graveyar projections state" reads any depth`;
+  throw invalidArgument('options.name', `the ${part} of this projection has ${depth} levels`, rule);
 }
 
 /** The response has no fields, unless `run` returns its bytes. */

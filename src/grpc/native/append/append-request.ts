@@ -13,19 +13,27 @@ import type {
   ExpectedVersion,
   ImportAppend,
   StreamAppend,
+  StreamCheck,
 } from '../../../domain/append.ts';
 import { withoutContent } from '../../../domain/event.ts';
 import type { ProposedEvent, SourcePosition } from '../../../domain/event.ts';
 import { limits } from '../../../domain/limits.ts';
 import { EVERY_EVENT } from '../../../domain/query/query.ts';
 import { leavingEmpty } from '../../../domain/removal/decide-jump.ts';
+import { validateFields } from '../../../domain/validate/validate-fields.ts';
+import type { ErasedFields } from '../../../domain/removal/erased-fields.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
-import { validateStreamAppend, validateTransaction } from '../../../domain/validate/validate-append.ts';
-import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import {
+  validateExpectedVersion,
+  validateStreamAppend,
+  validateTransaction,
+} from '../../../domain/validate/validate-append.ts';
+import { invalidArgument, validateCount, validateUserStreamId } from '../../../domain/validate/validate-text.ts';
 import { IMPORTED, REQUEST, TRANSACTION, VERSION } from '../../../lib/protobuf/tags.ts';
 import {
   AppendCondition as ConditionMessage,
   DeleteStreamRequest,
+  ErasedFields as FieldsMessage,
   StoreIdentity as StoreMessage,
 } from '../../../wire/gen/graveyar/v1/event_store.ts';
 import { queryOf } from '../../../wire/filter.ts';
@@ -85,6 +93,7 @@ export function readStreamAppend(
   let createdAt: number | undefined;
   let missedEvents = false;
   let isErased = false;
+  let erasedFields: ErasedFields | undefined;
   let store: StoreIdentity | undefined;
   const events: ProposedEvent[] = [];
   while (reader.pos < end) {
@@ -96,11 +105,15 @@ export function readStreamAppend(
     else if (tag === REQUEST.createdAt) createdAt = reader.safeInteger();
     else if (tag === REQUEST.missedEvents) missedEvents = reader.bool();
     else if (tag === REQUEST.erased) isErased = reader.bool();
+    else if (tag === REQUEST.erasedFields) erasedFields = readErasedFields(reader, `${prefix}erased_fields`);
     else if (tag === REQUEST.store)
       store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), `${prefix}store`);
     else skip(reader, tag);
   }
   reader.expectEnd(end);
+  if (isErased && erasedFields) throw invalidArgument(`${prefix}erased_fields`, 'is set with erased', 'one of them');
+  // A copy of a prepared event would be validated again.
+  for (const event of erasedFields ? events : []) Object.assign(event, { erasedFields });
   const append = {
     streamId,
     events: isErased ? events.map((event) => ({ ...withoutContent(event), arrivesErased: true })) : events,
@@ -109,6 +122,10 @@ export function readStreamAppend(
     ...(store === undefined ? {} : { store }),
   };
   return missedEvents ? { ...append, missedEvents } : append;
+}
+
+function readErasedFields(reader: RequestReader, field: string): ErasedFields {
+  return validateFields(FieldsMessage.decode(reader, reader.uint32()), field, limits.importedErasedFields);
 }
 
 function readExpectedVersion(reader: RequestReader, end: number, prefix: string): ExpectedVersion {
@@ -183,14 +200,31 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
       deletions.push(deletionPart(message, `deletions[${deletions.length}].`));
     } else skip(reader, tag);
   }
+  const checks = isSequence ? [] : takeChecks(streams, deletions.length > 0);
   const append = {
     streams: [...streams, ...imports, ...deletions],
     condition,
+    ...(checks.length > 0 && { checks }),
     ...(store === undefined ? {} : { store }),
   };
   if (imports.length === 0) return isSequence ? { ...append, isSequence } : append;
   if (streams.length > 0) throw invalidArgument('imports', 'is set together with appends', 'one of them');
   return { ...append, isSequence: true };
+}
+
+/** Removes the last appends if they only expect a version, and another part changes the store. */
+function takeChecks(appends: StreamAppend[], hasDeletions: boolean): StreamCheck[] {
+  const isCheck = (part: StreamAppend): boolean => part.events.length === 0 && part.expectedVersion.kind !== 'any';
+  const first = appends.findLastIndex((part) => !isCheck(part)) + 1;
+  const checks = first === 0 && !hasDeletions ? [] : appends.splice(first);
+  validateCount(checks.length, 0, limits.streamsPerTransaction, 'appends without events', () => 'appends');
+  return checks.map(({ streamId, expectedVersion, ...others }, at) => {
+    const prefix = `appends[${first + at}]`;
+    if (Object.keys(others).length > 1) throw invalidArgument(prefix, 'has no events', 'only a stream and its version');
+    validateUserStreamId(streamId, () => `${prefix}.stream_id`);
+    validateExpectedVersion(expectedVersion, () => `${prefix}.expected_version.revision`);
+    return { streamId, expectedVersion };
+  });
 }
 
 function toCondition({ query, all = false, afterPosition }: ConditionMessage): AppendCondition {

@@ -19,6 +19,9 @@ import { readEvent } from './event-reader.ts';
 /** Requests from this length on are prepared. Reading a smaller one takes less than a slice. */
 export const LARGE_REQUEST_BYTES = 64 * 1024;
 
+/** An event with more tags decodes them again whenever they are needed. */
+const KEPT_TAGS_MAX = 4;
+
 /** The fields of a message that are events or contain some, by their tags on the wire. */
 interface EventPath {
   readonly [tag: number]: EventPath | 'event';
@@ -73,14 +76,25 @@ export async function prepareEvents(message: Uint8Array, path: EventPath): Promi
   const reader = new RequestReader(message);
   try {
     for (const { at, end } of eventPlaces(reader, reader.len, path)) {
+      const start = reader.pos;
       const event = readEvent(reader, end);
-      events.set(at, { event, bytes: validateEvent(event, '', 0), end });
+      const bytes = validateEvent(event, '', 0);
+      const isHeavy = event.tags.length > KEPT_TAGS_MAX;
+      events.set(at, { event: isHeavy ? withLazyTags(event, message.subarray(start, end), bytes) : event, bytes, end });
       if (slices.over) await slices.next();
     }
   } catch {
     // The usual reading finds the same error.
   }
   return new PreparedEvents(events);
+}
+
+/** As strings, the tags of a request could take several times its size until it is answered. */
+function withLazyTags(event: ProposedEvent, encoded: Uint8Array, valueBytes: number): ProposedEvent {
+  const { id, type, data, contentType, metadata } = event;
+  const tags = (): readonly string[] => readEvent(new RequestReader(encoded), encoded.length).tags;
+  const lazy = { id, type, data, contentType, metadata, valueBytes, tagCount: event.tags.length };
+  return Object.defineProperty(lazy, 'tags', { get: tags, enumerable: true }) as typeof lazy & ProposedEvent;
 }
 
 /** Finds the events one after the other. The caller reads each before it asks for the next. */

@@ -20,7 +20,14 @@ import { EventRelay } from '../append/session-relay.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import { ConsumeCall } from './consume-call.ts';
 import { encodeFates, readListFates } from './fate-messages.ts';
-import { readCreateGroup, readGroupName, readListGroups, readSeekGroup, readUpdateGroup } from './group-request.ts';
+import {
+  readAddGroupTypes,
+  readCreateGroup,
+  readGroupName,
+  readListGroups,
+  readSeekGroup,
+  readUpdateGroup,
+} from './group-request.ts';
 import { encodeGroup, encodeGroups } from './group-response.ts';
 import { encodeMatches, encodeParked, toParkedQuery, toSelection } from './parked-messages.ts';
 import { readCreateWebhook, readSetWebhook, webhookTarget } from './webhook-requests.ts';
@@ -37,6 +44,11 @@ export function groupMethods(groupsOf: GroupsOf, forwarder: Forwarder | null): R
     ...webhooks(groupsOf, atLeader),
     ...lists(groupsOf, atLeader),
     ...parkedEvents(groupsOf, atLeader),
+    addGroupTypes: atLeader('addGroupTypes', {
+      read: readAddGroupTypes,
+      target: ({ name }) => name,
+      run: ({ name, filter }, _, call) => groupsOf(call).addTypes(name, filter),
+    }),
     consume: (base, context, name) =>
       forwarder === null || forwarder.leads
         ? new ConsumeCall(base, context, name, groupsOf)

@@ -4,19 +4,21 @@
  */
 import { randomUUID } from 'node:crypto';
 import {
-  DEFAULT_GROUP_SETTINGS,
   GROUP_NUMBERS,
   validateGroupName,
   validateGroupSettings,
   validateGroupSource,
 } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
+import { impliedPolicy, NEW_GROUP } from '../../../domain/parked-policy.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Filter } from '../../../domain/query/filter.ts';
 import { invalidArgument, validateEventId, validateText } from '../../../domain/validate/validate-text.ts';
 import type { GroupStart, GroupCreation } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { Redefinition } from '../../../jobs/consumer-groups/group-directory.ts';
 import { annotationWithout, settingsInEffect } from '../../../jobs/consumer-groups/state/tuning.ts';
 import {
+  AddGroupTypesRequest,
   CreateGroupRequest,
   ListGroupsRequest,
   SeekGroupRequest,
@@ -70,7 +72,7 @@ export function toNewGroup({
     source: isDelayed ? toSource(delayedSource, 'delayed_source') : toSource(source, 'source'),
     start: toStart(start),
     store: toStoreIdentity(store, 'store'),
-    settings: changedSettings(settings, DEFAULT_GROUP_SETTINGS, GROUP_NUMBERS),
+    settings: changedSettings(settings, NEW_GROUP, GROUP_NUMBERS),
     id: id === '' ? randomUUID() : validateEventId(id, () => 'id'),
   };
 }
@@ -109,6 +111,15 @@ export function readUpdateGroup(message: Uint8Array): { readonly name: string; r
     };
   };
   return { name, change };
+}
+
+/** Reads an AddGroupTypesRequest message. Throws INVALID_ARGUMENT. */
+export function readAddGroupTypes(message: Uint8Array): { readonly name: string; readonly filter: Filter } {
+  const request = decodeRequest(AddGroupTypesRequest, message);
+  validateGroupName(request.name, 'name');
+  const filter = toFilter(request.filter, 'filter');
+  if (filter === null) throw invalidArgument('filter', 'must be set');
+  return { name: request.name, filter };
 }
 
 /** Reads a message that has only the name of a consumer group. Throws INVALID_ARGUMENT. */
@@ -162,14 +173,15 @@ function changedSettings(
 ): GroupSettings {
   if (message === undefined) return before;
   const { delayMillis = 0 } = message;
-  const settings: GroupSettings = {
+  const changed: GroupSettings = {
     ...before,
     ...Object.fromEntries(names.map((name) => [name, message[name] ?? before[name]])),
     strategy: named(STRATEGIES, message.strategy, 'settings.strategy') ?? before.strategy,
-    parkedPolicy: named(PARKED_POLICIES, message.parkedPolicy, 'settings.parked_policy') ?? before.parkedPolicy,
     tagPrefix: message.tagPrefix ?? before.tagPrefix,
     ...(delayMillis > 0 && { delayMillis }),
   };
+  const policy = named(PARKED_POLICIES, message.parkedPolicy, 'settings.parked_policy');
+  const settings = { ...changed, parkedPolicy: policy ?? impliedPolicy(changed, before.parkedPolicy) };
   validateGroupSettings(settings, 'settings');
   return settings;
 }

@@ -4,18 +4,16 @@
 import { hash } from 'node:crypto';
 import { GROUP_NUMBERS, sourceWarning } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
-import type { Filter } from '../../../domain/query/filter.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
 import type { LagSamples } from '../../../jobs/consumer-groups/lag/lag-history.ts';
 import { settingsInEffect } from '../../../jobs/consumer-groups/state/tuning.ts';
-import { queryMessage } from '../../../wire/filter.ts';
+import { messageOfFilter } from '../../../wire/filter.ts';
 import { GetGroupResponse, ListGroupsResponse } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type {
   ConsumerGroup,
   GroupSettings as SettingsMessage,
   GroupSource as SourceMessage,
 } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
-import type { Filter as FilterMessage } from '../../../wire/gen/graveyar/v1/event_store.ts';
 import { PARKED_POLICIES, STRATEGIES } from '../../../wire/consumer-group-words.ts';
 
 /** The GetGroupResponse message. */
@@ -80,21 +78,6 @@ function settingsMessage(settings: GroupSettings): SettingsMessage {
 function sourceMessage(source: GroupSource): SourceMessage {
   if (source.kind === 'stream') return { kind: { $case: 'streamId', streamId: source.streamId } };
   const { filter, includeSystem } = source;
-  const all = { filter: filter === null ? undefined : filterMessage(filter), includeSystem };
+  const all = { filter: filter === null ? undefined : messageOfFilter(filter), includeSystem };
   return { kind: { $case: 'all', all } };
-}
-
-function filterMessage(filter: Filter): FilterMessage {
-  switch (filter.kind) {
-    case 'stream-prefix':
-      return { kind: { $case: 'streamPrefix', streamPrefix: filter.prefix } };
-    case 'type-prefix':
-      return { kind: { $case: 'typePrefix', typePrefix: filter.prefix } };
-    case 'stream-regex':
-      return { kind: { $case: 'streamRegex', streamRegex: filter.pattern } };
-    case 'type-regex':
-      return { kind: { $case: 'typeRegex', typeRegex: filter.pattern } };
-    case 'query':
-      return { kind: { $case: 'query', query: queryMessage(filter.query) } };
-  }
 }

@@ -4,6 +4,7 @@
 import { validateGroupName } from '../../../domain/consumer-group.ts';
 import type { ParkedFilter } from '../../../domain/consumer-group.ts';
 import { limits } from '../../../domain/limits.ts';
+import { selectionProblem } from '../../../domain/validate/validate-selection.ts';
 import { invalidArgument, validateCount, validateText } from '../../../domain/validate/validate-text.ts';
 import { PARKED_MAX } from '../../../jobs/consumer-groups/dispatch/parking-lot.ts';
 import type { UnparkRequest } from '../../../jobs/consumer-groups/unparking.ts';
@@ -39,8 +40,11 @@ export function toParkedQuery(
 export function toSelection(request: wire.ReplayParkedRequest & Partial<wire.UnparkRequest>): SelectedEvents {
   const { group, selection, filter, discard, releaseHeld } = request;
   validateGroupName(group, 'group');
-  const { ids = [], before } = selection ?? {};
+  const { ids = [], before, all = false } = selection ?? {};
   validateCount(ids.length, 0, SELECTED_IDS_MAX, 'ids', () => 'selection.ids');
+  const hasCondition = ids.length > 0 || before !== undefined || filter !== undefined;
+  const problem = selectionProblem({ all, hasCondition, discard: discard === true });
+  if (problem !== null) throw invalidArgument('selection', ...problem);
   return {
     group,
     reason: discard === true ? 'discarded' : 'replayed',

@@ -6,8 +6,8 @@ const HIDDEN = ['*hidden*'];
 
 function statusOf(reach: object, archive: object | null = null) {
   const { run } = getErasure(
-    { erasure: () => ({ done: true, members: [] }) } as never,
-    { erasure: () => archive } as never,
+    { admin: { erasure: () => ({ done: true, members: [] }) }, backups: { erasure: () => archive } } as never,
+    { readAll: () => [] } as never,
     { reachOf: () => reach } as never,
   );
   const admitted = { may: (action: string) => action === 'erase', projections: { may: () => false } };
@@ -31,6 +31,15 @@ it.each([
   ],
 ])('replaces the names in %j', async (reach, status) => {
   expect(await statusOf(reach)).toMatchObject(status);
+});
+
+it('names no projection, stream or lineage in the remainders', async () => {
+  const removedOutput = [{ projection: 'secret', streamId: 'secret', lastRevision: 7 }];
+  const archive = { target: '/secret', done: true, error: null, caveat: 'secret', unretired: ['secret', 'secret-2'] };
+  const status = await statusOf({ holding: ['secret'], abandoned: ['secret'], removedOutput }, archive);
+  const kinds = ['projection', 'output', 'output', 'lineage'];
+  expect(status.remainders.map(({ name }) => name)).toEqual(kinds.map((kind) => `${kind}:*hidden*`));
+  expect(JSON.stringify(status)).not.toContain('secret');
 });
 
 it.each(['error', 'caveat'])("keeps the archive's %s without its text", async (field) => {

@@ -10,7 +10,7 @@ import type {
   SetUserRequest,
   Token as TokenMessage,
 } from '../wire/gen/graveyar/v1/access.ts';
-import { checkList, checkObject, checkOptionalWhole, checkSecret, checkText } from './arguments.ts';
+import { callOf, checkKeys, checkList, checkOptionalWhole, checkSecret, checkText } from './arguments.ts';
 import type { RpcCaller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
@@ -92,12 +92,13 @@ export class AccessClient {
 
   /** Creates a user, or changes its password and roles. New roles must exist. */
   async setUser(name: string, options: SetUserOptions = {}): Promise<void> {
-    const request = (): SetUserRequest => ({
+    const call = callOf(options, ['password', 'roles']);
+    const request: SetUserRequest = {
       name: checkText(name, 'name'),
       password: options.password === undefined ? undefined : checkSecret(options.password, 'password'),
       roles: options.roles === undefined ? undefined : { names: checkList(options.roles, 'roles', checkText) },
-    });
-    await this.#caller.call(AccessService.setUser, request, options);
+    };
+    await this.#caller.call(AccessService.setUser, request, call);
   }
 
   /**
@@ -111,12 +112,13 @@ export class AccessClient {
     next: string,
     options: CallOptions & { readonly user?: string } = {},
   ): Promise<void> {
-    const request = (): ChangePasswordRequest => ({
+    const call = callOf(options, ['user']);
+    const request: ChangePasswordRequest = {
       name: checkText(options.user ?? '', 'user'),
       currentPassword: checkSecret(current, 'current'),
       newPassword: checkSecret(next, 'next'),
-    });
-    await this.#caller.call(AccessService.changePassword, request, options);
+    };
+    await this.#caller.call(AccessService.changePassword, request, call);
   }
 
   /** Refuses all credentials of a user, and ends its running calls. */
@@ -174,7 +176,7 @@ export class AccessClient {
   /**
    * Replaces a part of the default ACL. `stream` is `$settings`, or a view: `$all`, `$ce-CATEGORY`
    * or `$et-TYPE`. `document` is the JSON that KurrentDB keeps in `$settings`, or as the metadata
-   * of the view. A list that `$userStreamAcl` lacks admits every user.
+   * of the view. `$userStreamAcl` needs all five lists.
    */
   async setDefaultAcl(stream: string, document: string, options: CallOptions = {}): Promise<void> {
     const request = { stream: checkText(stream, 'stream'), document: checkText(document, 'document') };
@@ -182,9 +184,11 @@ export class AccessClient {
   }
 
   /** Removes the whole default ACL, or only the ACL of `view`. */
-  async removeDefaultAcl(options: CallOptions & { readonly view?: string | undefined } = {}): Promise<void> {
-    const view = options.view === undefined ? undefined : checkText(options.view, 'view');
-    await this.#caller.call(AccessService.removeDefaultAcl, { view }, options);
+  async removeDefaultAcl(options: CallOptions & { readonly view?: string } = {}): Promise<void> {
+    const call = callOf(options, ['view']);
+    // An undefined variable must not remove the whole default ACL.
+    const view = 'view' in options ? checkText(options.view, 'view') : undefined;
+    await this.#caller.call(AccessService.removeDefaultAcl, { view }, call);
   }
 
   /** The lists of the default ACL. There are none if the store has no default ACL. */
@@ -194,12 +198,13 @@ export class AccessClient {
 
   /** Creates a token that authenticates as the user. */
   async createToken(user: string, options: TokenOptions = {}): Promise<NewToken> {
-    const request = (): CreateTokenRequest => ({
+    const call = callOf(options, ['description', 'validMillis']);
+    const request: CreateTokenRequest = {
       user: checkText(user, 'user'),
       description: checkText(options.description ?? '', 'description'),
       validMillis: checkOptionalWhole(options.validMillis, 'validMillis', 1) ?? 0,
-    });
-    const { secret, token } = await this.#caller.call(AccessService.createToken, request, options);
+    };
+    const { secret, token } = await this.#caller.call(AccessService.createToken, request, call);
     if (token === undefined) throw malformed();
     return { secret, ...tokenOf(token) };
   }
@@ -216,7 +221,7 @@ export class AccessClient {
 }
 
 function grantMessage(grant: unknown, field: string): { actions: string[]; streams: string } {
-  checkObject(grant, field);
+  checkKeys(grant as Grant, ['actions', 'streams'], field);
   const { actions, streams } = grant as Grant;
   return {
     actions: checkList(actions, `${field}.actions`, checkText),

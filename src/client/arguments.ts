@@ -55,19 +55,6 @@ export function asArray(value: unknown): unknown {
   return isIterable ? [...(value as Iterable<unknown>)] : value;
 }
 
-/**
- * Validates an object that may carry keys of the application. `lookalikes` has a pattern for each
- * of our keys. A key that matches it is refused as misspelt, unless our key is there too.
- */
-export function checkSpelling(value: unknown, lookalikes: Readonly<Record<string, RegExp>>, field: string): void {
-  const known = Object.keys(lookalikes);
-  checkObject(value, field);
-  const given = value as Readonly<Record<string, unknown>>;
-  const missing = Object.entries(lookalikes).filter(([key]) => given[key] === undefined);
-  const others = Object.keys(given).filter((key) => !missing.some(([, pattern]) => pattern.test(key)));
-  checkKeys(value, known, field, others);
-}
-
 /** Milliseconds. Infinity means no limit; undefined is allowed. */
 export function checkMillis(value: unknown, field: string): void {
   if (value === undefined || (typeof value === 'number' && value >= 0)) return;
@@ -109,40 +96,74 @@ export function checkObject(value: unknown, field: string): void {
   throw invalid(field, `is ${shown(value)}`, 'an object');
 }
 
+/** The keys of an object, or of any member of a union. */
+type KeyOf<T> = T extends unknown ? keyof T & string : never;
+
+/** A list of all `Wanted` keys. If one is missing, the compiler's error names it. */
+type EveryKey<Wanted, Key> = readonly Key[] &
+  ([Wanted] extends [Key] ? unknown : { readonly missing: Exclude<Wanted, Key> });
+
 /**
- * An object with no other keys than these. For objects in which a missing key means "all" or "no
- * limit", so that a misspelt one must not be ignored.
+ * An object with no other keys than these, because a call must not ignore what it was asked for.
+ * The compiler demands exactly the keys of the value's type. An undefined value asks for nothing.
  */
-export function checkKeys(
-  value: unknown,
-  keys: readonly string[],
+export function checkKeys<T extends object, const Key extends KeyOf<T>>(
+  value: T,
+  keys: EveryKey<KeyOf<T>, Key>,
   field: string,
-  ignored: readonly string[] = [],
 ): void {
-  checkObject(value, field);
-  const kind = Object.prototype.toString.call(value).slice('[object '.length, -1);
-  if (kind !== 'Object') throw invalid(field, `is of type ${kind}`, `an object with ${keys.join(', ')}`);
-  for (const [key, given] of Object.entries(value as object)) {
-    if (given !== undefined && !keys.includes(key) && !ignored.includes(key))
+  refuseOtherKeys(value, keys, field);
+}
+
+/** The options that every call accepts. */
+export const CALL_KEYS = ['signal', 'deadlineMillis'] as const;
+type CallKey = keyof CallLimits;
+interface CallLimits {
+  readonly signal?: AbortSignal;
+  readonly deadlineMillis?: number;
+}
+
+/** Like {@link checkKeys}, for the options of a method. Also checks the signal and the deadline. */
+export function checkOptions<T extends object, const Key extends KeyOf<T>>(
+  options: T,
+  keys: EveryKey<KeyOf<T>, Key>,
+): void {
+  refuseOtherKeys(options, keys, 'options');
+  checkLimits(options);
+}
+
+/** Checks options that have `further` keys beside those of every call, and returns the latter. */
+export function callOf<T extends CallLimits, const Key extends Exclude<KeyOf<T>, CallKey>>(
+  options: T,
+  further: EveryKey<Exclude<KeyOf<T>, CallKey>, Key>,
+): CallLimits {
+  refuseOtherKeys(options, [...further, ...CALL_KEYS], 'options');
+  checkLimits(options);
+  const { signal, deadlineMillis } = options;
+  return { ...(signal && { signal }), ...(deadlineMillis !== undefined && { deadlineMillis }) };
+}
+
+/** Makes the compiler refuse options with further keys, which must pass {@link callOf} first. */
+export type OnlyCall<T> = T & Record<Exclude<keyof T, CallKey>, never>;
+
+/** It runs for every append and read, so it allocates nothing. */
+function refuseOtherKeys(value: object, keys: readonly string[], field: string): void {
+  const kind = Object.prototype.toString.call(value);
+  if (kind !== '[object Object]') {
+    checkObject(value, field);
+    throw invalid(field, `is of type ${kind.slice('[object '.length, -1)}`, `an object with ${keys.join(', ')}`);
+  }
+  for (const key in value) {
+    if (!keys.includes(key) && Reflect.get(value, key) !== undefined)
       throw invalid(`${field}.${key}`, 'is unknown', keys.join(', '));
   }
 }
 
-/**
- * Options, which may have unknown keys. Refuses other names for `expectedVersion`, because no
- * version would be checked. Also checks the options common to all calls: the signal and the
- * deadline.
- */
-export function checkOptions(value: unknown, field: string): void {
-  checkObject(value, field);
-  for (const key in value as object) {
-    const isMisspelt = key !== 'expectedVersion' && /^(expect|streamState$)/i.test(key);
-    if (isMisspelt) throw invalid(`${field}.${key}`, 'is unknown', 'expectedVersion');
-  }
-  const { signal, deadlineMillis } = value as { signal?: Partial<AbortSignal> | null; deadlineMillis?: unknown };
+function checkLimits(options: object): void {
+  const { signal, deadlineMillis } = options as { signal?: Partial<AbortSignal> | null; deadlineMillis?: unknown };
   checkMillis(deadlineMillis, 'deadlineMillis');
   if (signal === undefined || signal === null || typeof signal.throwIfAborted === 'function') return;
-  throw invalid(`${field}.signal`, `is ${shown(signal)}`, 'an AbortSignal, such as controller.signal');
+  throw invalid('options.signal', `is ${shown(signal)}`, 'an AbortSignal, such as controller.signal');
 }
 
 /** Whether {@link bytesOfBuffer} accepts the value. */

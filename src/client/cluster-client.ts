@@ -3,6 +3,8 @@
  */
 import type { RemovedOutput } from '../domain/removal/erasure-advice.ts';
 import type { ClientList } from '../domain/connected-client.ts';
+import { remaindersIn } from '../domain/removal/erasure-remainders.ts';
+import type { Remainder } from '../domain/removal/erasure-remainders.ts';
 import type { ErasureWork } from '../domain/removal/erasure-work.ts';
 import {
   ClusterService,
@@ -11,7 +13,7 @@ import {
   WatchResponse,
 } from '../wire/gen/graveyar/v1/cluster.ts';
 import type { AddLearnerRequest, GetErasureResponse, InviteRequest } from '../wire/gen/graveyar/v1/cluster.ts';
-import { asNumber, checkOptionalWhole, checkText, checkWhole } from './arguments.ts';
+import { asNumber, callOf, checkOptionalWhole, checkText, checkWhole } from './arguments.ts';
 import type { RpcCaller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterMember, ClusterState } from './cluster-state.ts';
@@ -23,6 +25,10 @@ import type { ReadLimits } from './read/read-limits.ts';
 export interface ErasureProgress {
   /** The erased content is in no file of any member's data directory, or of the archive. */
   readonly done: boolean;
+  /** What the store may still have when the erasure is done, if there is anything. */
+  readonly remainders?: readonly Remainder[];
+  /** What no erasure removes, such as the ids of streams, as phrases for people. */
+  readonly kept?: readonly string[];
   /** Says what keeps the content although the erasure is done. Only the CQL engine sets it. */
   readonly caveat?: string;
   /**
@@ -156,11 +162,12 @@ export class ClusterClient {
 
   /** Adds the member at a peer address as a learner. With `memberId`, only if it has that id. */
   async addLearner(peerAddress: string, options: AddLearnerOptions = {}): Promise<ClusterMember> {
-    const request = (): AddLearnerRequest => ({
+    const call = callOf(options, ['memberId']);
+    const request: AddLearnerRequest = {
       peerAddress: checkText(peerAddress, 'peerAddress'),
       memberId: checkOptionalWhole(asNumber(options.memberId), 'memberId', 1),
-    });
-    const { member } = await this.#caller.call(ClusterService.addLearner, request, options);
+    };
+    const { member } = await this.#caller.call(ClusterService.addLearner, request, call);
     if (member === undefined) throw malformed();
     return memberOf(member);
   }
@@ -170,10 +177,11 @@ export class ClusterClient {
    * valid for an hour by default, for a week at most. Only this answer contains the token.
    */
   async invite(options: InviteOptions = {}): Promise<Invitation> {
-    const request = (): InviteRequest => ({
+    const call = callOf(options, ['validMillis']);
+    const request: InviteRequest = {
       validMillis: checkOptionalWhole(options.validMillis, 'validMillis', 1) ?? 0,
-    });
-    const { token, expiresAt } = await this.#caller.call(ClusterService.invite, request, options);
+    };
+    const { token, expiresAt } = await this.#caller.call(ClusterService.invite, request, call);
     return { token, expiresAt: new Date(expiresAt / 1000) };
   }
 
@@ -244,10 +252,13 @@ function erasureOf(answer: GetErasureResponse): ErasureProgress {
     pendingProjections,
     deletedProjections,
     removedOutput,
+    remainders: _,
     ...always
   } = answer;
+  const remainders = remaindersIn(answer);
   const rest = {
     ...always,
+    ...(remainders.length === 0 ? {} : { remainders }),
     ...(caveat === '' ? {} : { caveat }),
     ...(projectionsToReset.length === 0 ? {} : { projectionsToReset }),
     ...(sweepingProjections.length === 0 ? {} : { sweepingProjections }),

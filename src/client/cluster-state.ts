@@ -32,7 +32,8 @@ export interface ClusterMember {
   /** Whether it is active, has caught up and may serve. */
   readonly healthy: boolean | null;
   /**
-   * Why it must not serve: `set-back`, `diverged-log`, `diverged-state`, `damaged` or `unreadable`.
+   * Why it must not serve: `set-back`, `diverged-log`, `diverged-state`, `damaged`, `unreadable`
+   * or `disk-full`.
    * Null when it may serve.
    */
   readonly quarantine: string | null;
@@ -51,8 +52,8 @@ export interface ClusterMember {
    */
   readonly version?: string | null;
   /**
-   * Why the member cannot keep up, and serves only local reads: `log`, `state`, `leader`, `behind`,
-   * or a value of a later version. Null when it is not stuck.
+   * Why the member cannot keep up, and serves only local reads: `disk`, `log`, `state`, `leader`,
+   * `behind`, or a value of a later version. Null when it is not stuck.
    */
   readonly stuck?: string | null;
   /** Why the answering member's last new connection to this member failed, for people. */

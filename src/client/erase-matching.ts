@@ -3,6 +3,7 @@
  */
 import { ErasureSum, selectsNothing } from '../domain/removal/erasure-sum.ts';
 import type { NearMatches, StreamShare } from '../domain/removal/erasure-sum.ts';
+import type { TypeFields } from '../domain/removal/type-fields.ts';
 import { counted } from '../lib/text/quantities.ts';
 import { EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { EraseMatchingRequest } from '../wire/gen/graveyar/v1/event_store.ts';
@@ -11,6 +12,9 @@ import type { CallOptions } from './client-options.ts';
 import type { ErasureProgress } from './cluster-client.ts';
 import type { ClientRemovals } from './commands/removals.ts';
 import type { RpcCaller } from './connection/caller.ts';
+import { explainOlderServer, fieldsAndReason, lacksFields } from './erased-fields.ts';
+import type { FieldsToErase } from './erased-fields.ts';
+import { checkAccepted } from './erasure.ts';
 import { GraveyarError } from './errors.ts';
 import { metadataMessage } from './read/search.ts';
 import type { MetadataMatch } from './read/request-fields.ts';
@@ -28,12 +32,16 @@ export interface EraseMatchingOptions extends CallOptions {
   readonly reason?: string | undefined;
   /** Who asks, for the audit. Default: unknown. */
   readonly requestedBy?: string;
+  /** Erases only these fields, and leaves the rest of each event. */
+  readonly fields?: FieldsToErase;
   /** Erases nothing, and reports what would be erased. */
   readonly dryRun?: boolean;
   /** Counts near matches even if an index would spare the scan. It erases the same events. */
   readonly scan?: boolean;
   /** Also waits like {@link GraveyarClient.untilErased}, even if nothing matches. */
   readonly wait?: boolean;
+  /** With `wait`: the names of the remainders that may stay, such as `projection:totals`. */
+  readonly accept?: readonly string[] | undefined;
   /** Called about once a second. A prefix has no `fraction`. `advice` names an index that helps. */
   readonly onProgress?: (progress: { events: number; fraction: number | null; advice: string | undefined }) => void;
 }
@@ -53,6 +61,8 @@ export interface ErasedMatches {
   readonly mayHaveErasedMore?: boolean;
   /** For a tag or a value: how much of these streams is selected. */
   readonly share?: StreamShare | undefined;
+  /** With `fields`: how many of the readable events had each, by event type. */
+  readonly types?: readonly TypeFields[];
   /** The events that stay although they seem to have the value. Undefined: it was not checked. */
   readonly near?: NearMatches | undefined;
   /**
@@ -64,16 +74,29 @@ export interface ErasedMatches {
   readonly appendedMeanwhile: boolean;
   /** The limits and effects of this erasure, as sentences for people. */
   readonly warnings: readonly string[];
+  /** What no erasure removes, such as the ids of streams, as phrases for people. */
+  readonly kept?: readonly string[];
   /** With `wait`, this is the result of `untilErased`. */
   readonly erasure?: ErasureProgress | undefined;
 }
 
 const SELECTORS = ['tag', 'streamPrefix', 'data', 'metadata'] as const;
-const OPTIONS = ['reason', 'requestedBy', 'dryRun', 'scan', 'wait', 'onProgress', 'signal', 'deadlineMillis'];
 
-/** Erases all pages, but does not wait for the disks. `left` gives each page its deadline. */
+/** The keys that {@link EraseMatchingOptions} add to those of every call. */
+export const ERASE_MATCHING_KEYS = [
+  'reason',
+  'requestedBy',
+  'fields',
+  'dryRun',
+  'scan',
+  'wait',
+  'accept',
+  'onProgress',
+] as const;
+
+/** Erases all pages, but does not wait for the disks. `nextCall` gives each page its deadline. */
 export async function erasePages(
-  { caller, removals, left }: { caller: RpcCaller; removals: ClientRemovals; left: () => CallOptions },
+  { caller, removals, nextCall }: { caller: RpcCaller; removals: ClientRemovals; nextCall: () => CallOptions },
   selector: EraseSelector,
   options: EraseMatchingOptions,
 ): Promise<ErasedMatches> {
@@ -82,13 +105,16 @@ export async function erasePages(
   const purpose = request.dryRun ? 'read' : 'append';
   for (;;) {
     const page = await caller
-      .call(EventStoreService.eraseMatching, request, { ...options, ...left(), onDoubt: sum.onDoubt }, purpose)
+      .call(EventStoreService.eraseMatching, request, nextCall(), purpose, sum.onDoubt)
+      .catch(explainOlderServer(request))
       .catch((error: unknown) => explain(error, request.dryRun || selectsNothing(sum) ? null : sum.events))
       .finally(() => {
         // An attempt that failed may have erased in streams that no answer names.
         if (!request.dryRun) removals.recordAll();
       });
-    const { position = null, appendedMeanwhile, progress, nextPageToken } = page;
+    const { position = null, appendedMeanwhile, progress, nextPageToken, kept } = page;
+    // Such a leader answers a dry run, which needs no reason.
+    if (request.fields !== undefined && kept.length === 0) throw lacksFields();
     const { events, near } = sum.add(page);
     const fraction = progress && 1 - progress.remaining / Math.max(1, progress.examined + progress.remaining);
     options.onProgress?.({ events, fraction: fraction ?? null, advice: progress?.advice });
@@ -105,6 +131,8 @@ export async function erasePages(
         position,
         appendedMeanwhile,
         warnings,
+        kept,
+        ...(request.fields && { types: sum.types }),
       };
     }
     request.pageToken = nextPageToken;
@@ -112,14 +140,15 @@ export async function erasePages(
 }
 
 function requestOf(selector: EraseSelector, options: EraseMatchingOptions): EraseMatchingRequest {
-  // A misspelt `dryRun` or `within`, or an undefined `within`, would erase more than is meant.
-  checkKeys(options, OPTIONS, 'options');
   checkKeys(selector, [...SELECTORS, 'within'], 'selector');
-  checkBoolean(options.wait ?? false, 'wait');
+  const waits = checkBoolean(options.wait ?? false, 'wait');
+  if (checkAccepted(options.accept).length > 0 && !waits)
+    throw invalid('accept', 'is set without `wait`', 'only with `wait`');
   return {
     selector: selectorMessage(selector),
+    // An undefined `within` would erase more than is meant.
     within: 'within' in selector ? checkText(selector.within, 'selector.within') : undefined,
-    reason: checkText(options.reason ?? '', 'reason'),
+    ...fieldsAndReason(options, checkText(options.reason ?? '', 'reason')),
     requestedBy: checkText(options.requestedBy ?? '', 'requestedBy'),
     dryRun: checkBoolean(options.dryRun ?? false, 'dryRun'),
     scan: checkBoolean(options.scan ?? false, 'scan'),

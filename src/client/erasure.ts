@@ -1,17 +1,21 @@
 /**
  * Erasing events: the requests, and waiting until all members have carried out an erasure.
  */
-import { APPENDED_MEANWHILE, describeRemovedOutput, projectionLabel } from '../domain/removal/erasure-advice.ts';
+import { APPENDED_MEANWHILE } from '../domain/removal/erasure-advice.ts';
+import { isRemainderName, remaindersIn } from '../domain/removal/erasure-remainders.ts';
 import { selectsNothing } from '../domain/removal/erasure-sum.ts';
 import type { ErasurePage } from '../domain/removal/erasure-sum.ts';
-import { HIDDEN_NAME } from '../domain/removal/erasure.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/event_store.ts';
+import { CHANGE_KEYS } from './append/append-options.ts';
 import type { ChangeOptions } from './append/append-options.ts';
 import { removalId } from './append/removal-id.ts';
-import { checkBoolean, checkList, checkText, checkWhole, invalid } from './arguments.ts';
+import { callOf, checkBoolean, checkList, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterClient, ErasureProgress } from './cluster-client.ts';
+import { fieldsAndReason } from './erased-fields.ts';
+import type { FieldsToErase } from './erased-fields.ts';
+import { ErasureIncompleteError } from './errors.ts';
 import { expectedMessage } from './new-event.ts';
 import { checkStore } from './read/read-requests.ts';
 import { pause } from './connection/pause.ts';
@@ -20,7 +24,7 @@ import { timeLeft } from './connection/time-left.ts';
 /** One revision, or the first and the last of a range. */
 export type Revisions = number | readonly [from: number, to: number];
 
-/** Options of {@link GraveyarClient.eraseEvents}. */
+/** Options of an erasure in one stream. */
 export interface EraseOptions extends ChangeOptions {
   /** Why, for the audit. Kept forever, so it must not contain what is erased. */
   readonly reason: string;
@@ -33,6 +37,15 @@ export interface EraseOptions extends ChangeOptions {
   readonly erasureId?: string | undefined;
 }
 
+/** Options of {@link GraveyarClient.eraseEvents}. */
+export interface EraseEventsOptions extends EraseOptions {
+  /** Erases only these fields, and leaves the rest of each event. */
+  readonly fields?: FieldsToErase;
+}
+
+/** The keys that {@link EraseOptions} add to those of every call. */
+export const ERASE_KEYS = ['reason', 'requestedBy', 'erasureId', ...CHANGE_KEYS] as const;
+
 /** Options of {@link GraveyarClient.eraseStream}. */
 export interface EraseStreamOptions extends EraseOptions {
   /** Deletes the stream permanently: it can never be read or appended to again. Default: false. */
@@ -41,6 +54,8 @@ export interface EraseStreamOptions extends EraseOptions {
 
 /** Options of {@link GraveyarClient.untilErased}. */
 export interface UntilErasedOptions extends CallOptions {
+  /** The names of the remainders that may stay, such as `projection:totals`. */
+  readonly accept?: readonly string[] | undefined;
   /** Called after each question. */
   readonly onProgress?: (progress: ErasureProgress) => void;
 }
@@ -52,10 +67,12 @@ const POLL_MILLIS = 500;
 export function eraseEventsRequest(
   streamId: string,
   revisions: readonly Revisions[] | 'all',
-  options: EraseOptions,
+  options: EraseEventsOptions,
 ): EraseEventsRequest {
+  const common = commonFields(streamId, options);
   return {
-    ...commonFields(streamId, options),
+    ...common,
+    ...fieldsAndReason(options, common.reason),
     ranges: revisions === 'all' ? [] : checkList(revisions, 'revisions', toRange),
     all: revisions === 'all',
     id: removalId(options.erasureId, 'erasureId', { streamId, revisions }),
@@ -73,8 +90,8 @@ export function eraseStreamRequest(streamId: string, options: EraseStreamOptions
 }
 
 /**
- * Resolves when all members have carried out the erasure. Rejects as `cluster.erasure` does. The
- * deadline covers the whole wait.
+ * Resolves when the store no longer has the data. Rejects with {@link ErasureIncompleteError}, and
+ * as `cluster.erasure` does. The deadline covers the whole wait.
  */
 export async function untilErased(
   cluster: ClusterClient,
@@ -82,17 +99,42 @@ export async function untilErased(
   clock: Clock,
   all: UntilErasedOptions,
 ): Promise<ErasureProgress | undefined> {
-  const left = timeLeft(clock, all, 'the erasure');
+  const options = callOf(all, ['accept', 'onProgress']);
+  const accepted = checkAccepted(all.accept);
+  const left = timeLeft(clock, options, 'the erasure');
   if (position === null) return undefined;
-  const { onProgress, ...options } = all;
+  const { onProgress } = all;
   let progress = await cluster.erasure(position, options);
   onProgress?.(progress);
-  while (!progress.done) {
+  while (!hasEnded(progress)) {
     await pause(clock, POLL_MILLIS, options.signal);
     progress = await cluster.erasure(position, { ...options, ...left() });
     onProgress?.(progress);
   }
+  const remainders = progress.remainders?.filter(({ name }) => !accepted.includes(name)) ?? [];
+  if (remainders.length > 0) throw new ErasureIncompleteError(position, remainders);
   return progress;
+}
+
+/** An erasure that must be repeated need not wait for the archive, which may be the cause. */
+function hasEnded({ done, sweepingProjections = [], remainders = [], members }: ErasureProgress): boolean {
+  if (remainders.some(({ name }) => name === '')) return members.every((member) => member.done);
+  return done && sweepingProjections.length === 0;
+}
+
+/** Throws if an older leader has answered a selection. There may be no position to ask for. */
+export function checkReach(erased: { readonly position: number | null; readonly kept?: readonly string[] }): void {
+  const remainders = remaindersIn(erased);
+  if (remainders.length > 0) throw new ErasureIncompleteError(erased.position, remainders);
+}
+
+/** Validates the option `accept`. */
+export function checkAccepted(accept: readonly string[] = []): readonly string[] {
+  return checkList(accept, 'accept', (name, field) => {
+    const text = checkText(name, field);
+    if (isRemainderName(text)) return text;
+    throw invalid(field, 'names no remainder', 'projection:NAME, output:NAME or lineage:ID');
+  });
 }
 
 /** Returns the warning at the end of a wait, if it needs one. `selection`: what was erased. */
@@ -111,25 +153,9 @@ export function warningsAfter(
   return left.length === 0 ? [] : [`the erasure at position ${position} is done, but ${left.join('; ')}`];
 }
 
-/** Names each place that may keep content or derived data although the erasure is done. */
-function leftBy({
-  projectionsToReset = [],
-  sweepingProjections = [],
-  deletedProjections = [],
-  removedOutput = [],
-  archive,
-  caveat,
-}: ErasureProgress): string[] {
-  const until = (name: string): string => {
-    if (sweepingProjections.includes(name)) return 'its old states are swept';
-    return name === HIDDEN_NAME ? 'an administrator resets it' : 'you reset it';
-  };
+/** Names each place outside the store that may keep content although the erasure is done. */
+function leftBy({ archive, caveat }: ErasureProgress): string[] {
   return [
-    ...projectionsToReset.map((name) => `${projectionLabel(name)} may hold derived data until ${until(name)}`),
-    ...deletedProjections.map(
-      (name) => `the output of ${projectionLabel(name, 'deleted server projection')} may hold derived data`,
-    ),
-    ...removedOutput.map(describeRemovedOutput),
     ...(archive?.caveat == null ? [] : [`the archive ${archive.target} may keep the content: ${archive.caveat}`]),
     ...(caveat === undefined ? [] : [caveat]),
   ];

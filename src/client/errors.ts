@@ -2,6 +2,8 @@
  * The errors of the SDK: one class for each failure that a caller may want to handle. Independent
  * of the wire format.
  */
+import { INCOMPLETE } from '../domain/removal/erasure-remainders.ts';
+import type { Remainder } from '../domain/removal/erasure-remainders.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { brandClasses } from './brand-classes.ts';
 import { decodeEvents } from './read/recorded-event.ts';
@@ -111,7 +113,7 @@ export class AppendConditionFailedError extends GraveyarError {
   override readonly name = 'AppendConditionFailedError';
   /** The position of an event that matches, or 0 if that event is {@link hidden}. */
   readonly position: number;
-  /** Whether you may not read the event. It counts by `match-hidden` or `match-hidden-fields`. */
+  /** Whether you may not read the event. */
   readonly hidden: boolean;
   /** The `afterPosition` of the condition. */
   readonly afterPosition: number | null;
@@ -347,6 +349,26 @@ export class DeadlineExceededError extends GraveyarError {
   }
 }
 
+/**
+ * The events are erased, but the store may still have their data. Remove the `remainders`, or
+ * `accept` them by their names, and wait again for the `position`.
+ */
+export class ErasureIncompleteError extends GraveyarError {
+  override readonly name = 'ErasureIncompleteError';
+  /** It is null if no event has matched, and the store has no erasure. */
+  readonly position: number | null;
+  readonly remainders: readonly Remainder[];
+
+  constructor(position: number | null, remainders: readonly Remainder[]) {
+    const names = [...new Set(remainders.map(({ name }) => JSON.stringify(name)))];
+    const advice = `then wait again for position ${position}, or accept what may stay: ${names.join(', ')}`;
+    const lines = [...remainders.map(({ text }) => `- ${text}`), ...(names.includes('""') ? [] : [advice])];
+    super('ERASURE_INCOMPLETE', [`${INCOMPLETE}:`, ...lines].join('\n'), false);
+    this.position = position;
+    this.remainders = remainders;
+  }
+}
+
 brandClasses({
   GraveyarError,
   InvalidArgumentError,
@@ -367,4 +389,5 @@ brandClasses({
   UnavailableError,
   NotLeaderError,
   DeadlineExceededError,
+  ErasureIncompleteError,
 });

@@ -2,16 +2,28 @@
  * The client that applications use. The other files of this folder are its parts.
  */
 import type { AppendResult } from '../domain/append.ts';
-import { AppendTransactionRequest, EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
+import { EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { GetStreamMetadataRequest, ListStreamsRequest, StreamInfo } from '../wire/gen/graveyar/v1/event_store.ts';
 import { systemClock } from '../lib/clock.ts';
 import { AccessClient } from './access-client.ts';
+import { CHANGE_KEYS } from './append/append-options.ts';
 import type { AppendOptions, ChangeOptions } from './append/append-options.ts';
+import { Appender } from './append/appender.ts';
 import { AppendSession } from './append/append-session.ts';
 import type { SessionOptions } from './append/append-session.ts';
 import { isConnectionDirectory, readConnectionDirectory } from './connection/connection-directory.ts';
 import { readDestination } from './connection/connection-string.ts';
-import { asNumber, checkBoolean, checkKeys, checkObject, checkMillis, checkText, checkWhole } from './arguments.ts';
+import {
+  asNumber,
+  callOf,
+  checkBoolean,
+  checkKeys,
+  checkMillis,
+  checkObject,
+  checkText,
+  checkWhole,
+  invalid,
+} from './arguments.ts';
 import { Authorization } from './connection/authorization.ts';
 import { RpcCaller } from './connection/caller.ts';
 import type { UnaryMethodDefinition } from './connection/caller.ts';
@@ -20,10 +32,17 @@ import { ClusterClient } from './cluster-client.ts';
 import type { ErasureProgress } from './cluster-client.ts';
 import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-options.ts';
 import { Endpoints } from './connection/endpoints.ts';
-import { erasePages } from './erase-matching.ts';
+import { ERASE_MATCHING_KEYS, erasePages } from './erase-matching.ts';
 import type { ErasedMatches, EraseMatchingOptions, EraseSelector } from './erase-matching.ts';
-import { eraseEventsRequest, eraseStreamRequest, untilErased, warningsAfter } from './erasure.ts';
-import type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
+import {
+  checkReach,
+  ERASE_KEYS,
+  eraseEventsRequest,
+  eraseStreamRequest,
+  untilErased,
+  warningsAfter,
+} from './erasure.ts';
+import type { EraseEventsOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 import { StreamNotFoundError } from './errors.ts';
 import { openTls } from './connection/open-tls.ts';
 import { EventStream } from './read/event-stream.ts';
@@ -34,15 +53,13 @@ import { IndexesClient } from './indexes-client.ts';
 import { ServerProjectionsClient } from './server-projections.ts';
 import { Worker } from './consumer-groups/worker.ts';
 import type { ConsumeOptions, Handler } from './consumer-groups/worker.ts';
-import { encodeAppend } from './append/encode-append.ts';
-import { appendMessage } from './new-event.ts';
 import type { NewEvent } from './new-event.ts';
-import { checkStore, consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
+import { consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
+import { withinSilence } from './read/read-limits.ts';
+import type { ReadLimits } from './read/read-limits.ts';
 import type { RecordedEvent } from './read/recorded-event.ts';
 import { QueryWarnings } from './read/query-warnings.ts';
-import { checkQuery } from './read/request-fields.ts';
-import { suggestIndex } from './read/search.ts';
 import { countEvents, listEventTypes } from './read/summaries.ts';
 import type { SummaryOptions } from './read/summaries.ts';
 import { metadataStateOf, deleteStreamRequest, setMetadataRequest } from './stream-metadata.ts';
@@ -52,16 +69,15 @@ import type { SubscribeOptions } from './read/subscription.ts';
 import type { SubscriptionTarget } from './read/subscription-requests.ts';
 import { timeLeft } from './connection/time-left.ts';
 import type { TransactionOptions, TransactionPart } from './append/transaction.ts';
-import { APPEND, TRANSACTION } from './append/shared-appends.ts';
-import { transactionMessage, withImports } from './append/transaction.ts';
 import { Traces } from './traces/traces.ts';
 import type { TracedEvent } from './traces/traces.ts';
+import { explainOlderServer } from './erased-fields.ts';
 import { EventCodec } from './typed/event-codec.ts';
 import { TypedClient } from './typed/typed-client.ts';
 import type { DomainEvent, EventsOf, InputsOf, JsonEvent, Schema, TypedOptions } from './typed/typed-event.ts';
 
 /** Options of {@link GraveyarClient.listStreams}. */
-export interface ListStreamsOptions extends CallOptions {
+export interface ListStreamsOptions extends ReadLimits {
   /** Only streams whose id begins with this. */
   readonly prefix?: string;
   /** Streams per call, 1 to 1,000. Default 100. */
@@ -70,7 +86,7 @@ export interface ListStreamsOptions extends CallOptions {
 }
 
 /** Options of {@link GraveyarClient.streamMetadata}. */
-export interface MetadataOptions extends CallOptions {
+export interface MetadataOptions extends ReadLimits {
   /** Default: linearizable. */
   readonly consistency?: Consistency;
 }
@@ -95,6 +111,10 @@ export const FIND_FORGETTING = Symbol('findForgetting');
 /** Names the method by which an import asks whether it can set metadata with an old time. */
 export const BACKDATES = Symbol('backdates');
 
+const DURATIONS = ['deadlineMillis', 'connectMillis', 'firstBackoffMillis', 'longestBackoffMillis'] as const;
+const SWITCHES = ['insecure', 'discover', 'useProxy', 'traces'] as const;
+const LISTING_KEYS = ['prefix', 'pageSize', 'consistency', 'silenceMillis'] as const;
+
 /** A client remembers this many kinds of warnings, because keys may come from its users. */
 const WARNING_KINDS_MAX = 100;
 
@@ -116,6 +136,7 @@ export class GraveyarClient {
   readonly access: AccessClient;
   readonly #endpoints: Endpoints;
   readonly #caller: RpcCaller;
+  readonly #appender: Appender;
   readonly #removals = new ClientRemovals();
   readonly #warn: (message: string) => void;
   readonly #searchWarnings = new Set<string>();
@@ -132,11 +153,9 @@ export class GraveyarClient {
     const { addresses: list, options } = isConnectionDirectory(addresses)
       ? readConnectionDirectory(addresses, overrides, emitWarning)
       : readDestination(addresses, overrides);
-    for (const key of ['deadlineMillis', 'connectMillis', 'firstBackoffMillis', 'longestBackoffMillis'] as const) {
-      checkMillis(options[key] ?? undefined, `options.${key}`);
-    }
-    for (const key of ['insecure', 'discover', 'useProxy', 'traces'] as const)
-      checkBoolean(options[key] ?? false, `options.${key}`);
+    checkKeys(options, [...DURATIONS, ...SWITCHES, 'tls', 'credentials', 'onWarning', 'clock'], 'options');
+    for (const key of DURATIONS) checkMillis(options[key] ?? undefined, `options.${key}`);
+    for (const key of SWITCHES) checkBoolean(options[key] ?? false, `options.${key}`);
     const clock = options.clock ?? systemClock;
     const connectMillis = options.connectMillis ?? Infinity;
     const { discover = true, useProxy = true, onWarning: warn = emitWarning } = options;
@@ -150,6 +169,7 @@ export class GraveyarClient {
       traces: new Traces(options.traces ?? true),
     });
     this.#warn = warn;
+    this.#appender = new Appender(this.#caller, this.#queries);
     this.cluster = new ClusterClient(this.#caller);
     this.groups = new GroupsClient(this.#caller, warn, this.#queries);
     this.indexes = new IndexesClient(this.#caller);
@@ -187,10 +207,12 @@ export class GraveyarClient {
    */
   typedBy<Schemas extends Readonly<Record<keyof Schemas, Schema>>, Old extends DomainEvent = never>(
     schemas: Schemas,
-    options: NoInfer<Pick<TypedOptions<InputsOf<Schemas>, Old>, 'upcast'>> = {},
+    options: NoInfer<Pick<TypedOptions<InputsOf<Schemas>, Old>, 'formerly' | 'upcast' | 'erasedAs'>> = {},
   ): TypedClient<EventsOf<Schemas>, InputsOf<Schemas>> {
     checkObject(schemas, 'schemas');
-    checkKeys(options, ['upcast'], 'options');
+    checkKeys(options, ['formerly', 'upcast', 'erasedAs'], 'options');
+    const stray = Object.keys(options.formerly ?? {}).find((type) => !Object.hasOwn(schemas, type));
+    if (stray !== undefined) throw invalid(`options.formerly.${stray}`, 'has no schema', 'the current name of a type');
     const given: object = { ...options, schemas };
     const view: unknown = this.typed<DomainEvent>(given);
     return view as TypedClient<EventsOf<Schemas>, InputsOf<Schemas>>;
@@ -203,16 +225,7 @@ export class GraveyarClient {
    * @example await client.append('cart-1', [{ type: 'item-added', data: { sku: 'tea' } }]);
    */
   append(streamId: string, events: readonly NewEvent[], options: AppendOptions = {}): Promise<AppendResult> {
-    const span = this.#caller.settings.traces.startAppend('append', streamId);
-    const request = (): Uint8Array => {
-      const message = appendMessage(streamId, events, options.expectedVersion);
-      span?.stamp([message], [{ events }]);
-      const missedEvents = checkBoolean(options.missedEvents ?? false, 'missedEvents');
-      const store = checkStore(options.store);
-      return encodeAppend(missedEvents || store !== undefined ? { ...message, missedEvents, store } : message);
-    };
-    const result = this.#caller.append(APPEND, request, options);
-    return span?.endWith(result) ?? result;
+    return this.#appender.append(streamId, events, options);
   }
 
   /**
@@ -222,21 +235,7 @@ export class GraveyarClient {
    * await client.transaction([debit, { streamId: 'account-2', events: [{ type: 'credited' }] }]);
    */
   transaction(parts: readonly TransactionPart[], options: TransactionOptions = {}): Promise<readonly AppendResult[]> {
-    const span = this.#caller.settings.traces.startAppend('transaction');
-    const request = (): Uint8Array => {
-      const message = transactionMessage(parts, options);
-      this.#queries.ofQuery(options.condition?.query);
-      this.#queries.ofCondition(message);
-      span?.stamp(message.appends, parts);
-      return AppendTransactionRequest.encode(withImports(message, parts)).finish();
-    };
-    const results = this.#caller.append(TRANSACTION, request, options).then(
-      ({ appends }) => appends,
-      (error: unknown) => {
-        throw suggestIndex(error, () => checkQuery(options.condition?.query ?? { items: [] }, 'query'));
-      },
-    );
-    return span?.endWith(results) ?? results;
+    return this.#appender.transaction(parts, options);
   }
 
   /** Opens a session: many appends in flight, in order. */
@@ -308,7 +307,7 @@ export class GraveyarClient {
 
   /** All streams, sorted by the bytes of their ids. Fetches the next page when it is needed. */
   async *listStreams(options: ListStreamsOptions = {}): AsyncGenerator<StreamInfo, void, undefined> {
-    const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
+    const left = timeLeft(this.#caller.settings.clock, callOf(options, LISTING_KEYS), 'the listing');
     let page = await this.listStreamsPage(options);
     yield* page.streams;
     while (page.nextPageToken !== '') {
@@ -322,22 +321,24 @@ export class GraveyarClient {
    * page. A page may be short or empty: only an empty `nextPageToken` ends the listing.
    */
   async listStreamsPage(options: ListStreamsOptions & { readonly pageToken?: string } = {}): Promise<StreamPage> {
-    const request = (): ListStreamsRequest => ({
+    const call = withinSilence(callOf(options, [...LISTING_KEYS, 'pageToken']), options);
+    const request: ListStreamsRequest = {
       prefix: checkText(options.prefix ?? '', 'prefix'),
       pageSize: checkWhole(asNumber(options.pageSize ?? 0), 'pageSize'),
       pageToken: checkText(options.pageToken ?? '', 'pageToken'),
       consistency: consistencyMessage(options.consistency),
-    });
-    return this.#caller.call(EventStoreService.listStreams, request, options);
+    };
+    return this.#caller.call(EventStoreService.listStreams, request, call);
   }
 
   /** A stream's retention settings and custom metadata. */
   async streamMetadata(streamId: string, options: MetadataOptions = {}): Promise<StreamMetadataState> {
-    const request = (): GetStreamMetadataRequest => ({
+    const call = withinSilence(callOf(options, ['consistency', 'silenceMillis']), options);
+    const request: GetStreamMetadataRequest = {
       consistency: consistencyMessage(options.consistency),
       streamId: checkText(streamId, 'streamId'),
-    });
-    return metadataStateOf(await this.#caller.call(EventStoreService.getStreamMetadata, request, options));
+    };
+    return metadataStateOf(await this.#caller.call(EventStoreService.getStreamMetadata, request, call));
   }
 
   /** Whether `backdated` metadata leaves room for older events. Undefined before release 0.8.0. */
@@ -361,8 +362,9 @@ export class GraveyarClient {
     metadata: StreamMetadata,
     options: SetMetadataOptions = {},
   ): Promise<number> {
-    const request = () => setMetadataRequest(streamId, metadata, options);
-    return (await this.#remove(EventStoreService.setStreamMetadata, request, options, streamId)).revision;
+    const call = callOf(options, [...CHANGE_KEYS, 'id', 'backdated']);
+    const request = setMetadataRequest(streamId, metadata, options);
+    return (await this.#remove(EventStoreService.setStreamMetadata, request, call, streamId)).revision;
   }
 
   /**
@@ -372,39 +374,49 @@ export class GraveyarClient {
    * @example await client.deleteStream('cart-1', { expectedVersion: 3 });
    */
   async deleteStream(streamId: string, options: DeleteOptions = {}): Promise<number> {
-    const request = () => deleteStreamRequest(streamId, options);
-    return (await this.#caller.call(EventStoreService.deleteStream, request, options, 'append')).position;
+    const call = callOf(options, [...CHANGE_KEYS, 'tombstone', 'deletionId', 'metadataEventId']);
+    const request = deleteStreamRequest(streamId, options);
+    return (await this.#caller.call(EventStoreService.deleteStream, request, call, 'append')).position;
   }
 
   /**
    * Erases the content of events for good: these revisions, or all events that the stream has now.
    * Data, metadata, content type and tags are gone for every reader once it resolves; id, type,
-   * place and time stay. Resolves with the position of the erasure: {@link untilErased} waits until
-   * the content is also gone from every disk.
+   * place and time stay. With `fields`, only those are gone. Resolves with the position of the
+   * erasure: {@link untilErased} waits until the content is also gone from every disk.
    * @example await client.eraseEvents('person-8', [0, 2], { reason: 'request 13' });
    */
-  async eraseEvents(streamId: string, revisions: readonly Revisions[] | 'all', options: EraseOptions): Promise<number> {
-    const request = () => eraseEventsRequest(streamId, revisions, options);
-    return (await this.#remove(EventStoreService.eraseEvents, request, options, streamId)).position;
+  async eraseEvents(
+    streamId: string,
+    revisions: readonly Revisions[] | 'all',
+    options: EraseEventsOptions,
+  ): Promise<number> {
+    const call = callOf(options, [...ERASE_KEYS, 'fields']);
+    const request = eraseEventsRequest(streamId, revisions, options);
+    const erased = this.#remove(EventStoreService.eraseEvents, request, call, streamId);
+    return (await erased.catch(explainOlderServer(request))).position;
   }
 
   /** Deletes a stream and erases all its events, atomically. Otherwise like {@link eraseEvents}. */
   async eraseStream(streamId: string, options: EraseStreamOptions): Promise<number> {
-    const request = () => eraseStreamRequest(streamId, options);
-    return (await this.#remove(EventStoreService.eraseStream, request, options, streamId)).position;
+    const call = callOf(options, [...ERASE_KEYS, 'tombstone']);
+    const request = eraseStreamRequest(streamId, options);
+    return (await this.#remove(EventStoreService.eraseStream, request, call, streamId)).position;
   }
 
   /**
-   * Erases the events with a tag or a value, and the removed events of their streams. A prefix
-   * erases whole streams, deleted ones too. The call is not atomic: if it fails, repeat it.
+   * Erases the events with a tag or a value, removed ones too. A prefix erases whole streams,
+   * deleted ones too. The call is not atomic: if it fails, repeat it.
    * @example await client.eraseMatching({ tag: 'person:8' }, { reason: 'request 15', wait: true });
    */
   async eraseMatching(selector: EraseSelector, options: EraseMatchingOptions): Promise<ErasedMatches> {
-    const left = timeLeft(this.#caller.settings.clock, options, 'the erasure');
-    const erased = await erasePages({ caller: this.#caller, removals: this.#removals, left }, selector, options);
+    const call = callOf(options, ERASE_MATCHING_KEYS);
+    const left = timeLeft(this.#caller.settings.clock, call, 'the erasure');
+    const nextCall = (): CallOptions => ({ ...call, ...left() });
+    const erased = await erasePages({ caller: this.#caller, removals: this.#removals, nextCall }, selector, options);
     if (options.wait !== true) return erased;
-    const { signal } = options;
-    const waiting = { ...(signal && { signal }), ...left() };
+    if (options.dryRun !== true) checkReach(erased);
+    const waiting = { ...nextCall(), accept: options.accept };
     const erasure = await untilErased(this.cluster, erased.position, this.#caller.settings.clock, waiting);
     for (const warning of warningsAfter(erasure, erased.position, erased)) this.#warn(warning);
     return { ...erased, erasure };
@@ -413,8 +425,8 @@ export class GraveyarClient {
   /**
    * Resolves when the content of an erasure is in no file of any member's data directory. Waits for
    * members that are down. `position` is what {@link eraseEvents} returned. With null, it resolves
-   * at once. If a projection, an archive or a database may keep data, the result and a warning
-   * name it. `Result` lets a program use the wait as a `Promise<void>`.
+   * at once. Rejects with {@link ErasureIncompleteError} if the store may keep data that you do not
+   * `accept`. `Result` lets a program use the wait as a `Promise<void>`.
    */
   // oxlint-disable-next-line typescript/no-invalid-void-type -- Released programs expect void.
   async untilErased<Result extends ErasureProgress | void = ErasureProgress | undefined>(
@@ -455,11 +467,10 @@ export class GraveyarClient {
   /** Makes a call that can remove events without changing the version that an append expects. */
   async #remove<Request extends object, Response>(
     method: UnaryMethodDefinition<Request, Response>,
-    request: () => NoInfer<Request>,
+    request: NoInfer<Request>,
     options: CallOptions,
     streamId: string,
   ): Promise<Response> {
-    checkText(streamId, 'streamId');
     // A call that failed may have taken effect too.
     return this.#caller.call(method, request, options, 'append').finally(() => this.#removals.record(streamId));
   }

@@ -2,7 +2,7 @@
  * The public API of the package `graveyar_db`. Only re-exports.
  */
 export { GraveyarClient } from './graveyar-client.ts';
-export type { AppendOptions } from './append/append-options.ts';
+export type { AppendOptions, Condition } from './append/append-options.ts';
 export type { ListStreamsOptions, SetMetadataOptions, StreamPage } from './graveyar-client.ts';
 export type { TransactionPart } from './append/transaction.ts';
 export type { AddLearnerOptions, ClusterClient, ErasureProgress, Invitation, InviteOptions } from './cluster-client.ts';
@@ -28,7 +28,8 @@ export type {
   StreamMetadataState,
 } from './stream-metadata.ts';
 export type { ErasedMatches, EraseMatchingOptions, EraseSelector } from './erase-matching.ts';
-export type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
+export type { FieldsToErase } from './erased-fields.ts';
+export type { EraseEventsOptions, EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 export type { SourcePosition } from '../domain/event.ts';
 export type { RecordedEvent } from './read/recorded-event.ts';
 export type { EventStream } from './read/event-stream.ts';
@@ -47,11 +48,12 @@ export type {
   ReadFilter,
   ReadModelOptions,
   Search,
+  SubscribeOptions,
   SubscriptionTarget,
   TransactionOptions,
 } from './released-types.ts';
 export type { AppendSession, SessionAppendOptions, SessionOptions } from './append/append-session.ts';
-export type { SubscribeOptions, Subscription } from './read/subscription.ts';
+export type { Subscription } from './read/subscription.ts';
 export type { ConsumerGroup, GroupSource } from './consumer-groups/group-messages.ts';
 export type { Webhook, WebhookSettings } from './consumer-groups/webhook-messages.ts';
 export type { GroupsClient } from './consumer-groups/groups-client.ts';
@@ -60,11 +62,12 @@ export type { GroupSeek } from './consumer-groups/group-messages.ts';
 export type { ParkedCount, ParkedEvent, ParkedSelection } from './consumer-groups/parked-events.ts';
 export type { Delivery, Refusal } from './consumer-groups/delivery.ts';
 export type { ConsumeOptions, Handler, Worker, WorkerMetrics } from './consumer-groups/worker.ts';
-export type { SubscriptionMessage } from './read/subscription-requests.ts';
+export type { SubscriptionCheckpoint, SubscriptionMessage } from './read/subscription-requests.ts';
 export {
   AppendConditionFailedError,
   DeadlineExceededError,
   DiskFullError,
+  ErasureIncompleteError,
   EventIdConflictError,
   GraveyarError,
   GroupExistsError,
@@ -99,7 +102,15 @@ export type { StoreIdentity } from '../domain/store-identity.ts';
 export { limits } from '../domain/limits.ts';
 export type { TracedEvent } from './traces/traces.ts';
 export type { TypedClient, TypedPart } from './typed/typed-client.ts';
-export type { DomainEvent, EventsOf, InputsOf, NewTypedEvent, TypedEvent, TypedOptions } from './typed/typed-event.ts';
+export type {
+  DomainEvent,
+  EventsOf,
+  FormerNames,
+  InputsOf,
+  NewTypedEvent,
+  TypedEvent,
+  TypedOptions,
+} from './typed/typed-event.ts';
 export type { TypedEventStream, TypedMessage, TypedSubscription } from './typed/typed-reads.ts';
 export { eventId } from './typed/event-id.ts';
 export { UnreadableEventError } from './typed/unreadable-event.ts';
@@ -126,5 +137,8 @@ export type { ServerProjectionStep, ServerProjectionTrial } from '../domain/proj
 export type { ServerProjection, ServerProjectionFault, ServerProjectionStatus } from '../domain/server-projection.ts';
 export type { IndexedField, IndexesClient } from './indexes-client.ts';
 export type { IndexList, IndexStatus } from '../domain/query/index-definition.ts';
+export type { Remainder } from '../domain/removal/erasure-remainders.ts';
+export type { ErasedFields } from '../domain/removal/erased-fields.ts';
+export type { TypeFields } from '../domain/removal/type-fields.ts';
 export type { ErasureWork } from '../domain/removal/erasure-work.ts';
 export type { ClientList, ConnectedClient } from '../domain/connected-client.ts';

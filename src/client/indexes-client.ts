@@ -8,6 +8,7 @@ import { indexStatusOf } from '../wire/index-status.ts';
 import { checkBoolean, checkKeys, checkList, checkText, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { RpcCaller } from './connection/caller.ts';
+import { oneOrMore } from './read/request-fields.ts';
 
 /** The field that an index covers. Set either `data` or `metadata`. */
 export interface IndexedField {
@@ -18,6 +19,10 @@ export interface IndexedField {
   /** Limits the index to searches that name only these types. By default, it has all types. */
   readonly types?: readonly string[] | undefined;
 }
+
+/** Like {@link IndexedField}. A list names several paths, such as those of a renamed field. */
+type IndexedFields = Omit<IndexedField, 'data' | 'metadata'> &
+  Readonly<Partial<Record<'data' | 'metadata', string | readonly string[] | undefined>>>;
 
 /** Every call is safe to repeat. No call waits for a build. */
 export class IndexesClient {
@@ -37,18 +42,15 @@ export class IndexesClient {
    * Creates an index. Rejects with InvalidArgumentError if a different index has the name.
    * @example await client.indexes.create('customer', { data: 'customer.id' });
    */
-  async create(name: string, field: IndexedField, options: CallOptions = {}): Promise<void> {
+  async create(name: string, field: IndexedFields, options: CallOptions = {}): Promise<void> {
     checkKeys(field, ['data', 'metadata', 'types'], 'field');
     const { data, metadata, types } = field;
     if ((data === undefined) === (metadata === undefined)) {
-      throw invalid('field', 'must have exactly one path', 'either data or metadata');
+      throw invalid('field', 'must have exactly one source', 'either data or metadata');
     }
     const request = {
       name: checkText(name, 'name'),
-      field:
-        data === undefined
-          ? { $case: 'metadata', metadata: checkText(metadata, 'field.metadata') }
-          : { $case: 'data', data: checkText(data, 'field.data') },
+      field: data === undefined ? fieldMessage('metadata', metadata) : fieldMessage('data', data),
       types: types === undefined ? undefined : { names: checkList(types, 'field.types', checkText) },
     } satisfies CreateIndexRequest;
     await this.#caller.call(SERVICE.createIndex, request, options, 'append');
@@ -68,4 +70,13 @@ export class IndexesClient {
       'append',
     );
   }
+}
+
+function fieldMessage(source: 'data' | 'metadata', given: unknown): NonNullable<CreateIndexRequest['field']> {
+  const paths = oneOrMore(given, `field.${source}`, checkText);
+  const [path = ''] = paths;
+  if (paths.length === 1) return source === 'data' ? { $case: source, data: path } : { $case: source, metadata: path };
+  return source === 'data'
+    ? { $case: 'dataPaths', dataPaths: { paths } }
+    : { $case: 'metadataPaths', metadataPaths: { paths } };
 }

@@ -5,6 +5,7 @@
  */
 import type { Filter } from '../domain/query/filter.ts';
 import type { Query } from '../domain/query/query.ts';
+import type { StoreIdentity } from '../domain/store-identity.ts';
 import type { TransactionOptions as TransactionInput } from './append/transaction.ts';
 import type * as Input from './client-options.ts';
 import type { NewGroup as GroupInput } from './consumer-groups/group-messages.ts';
@@ -12,6 +13,7 @@ import type { ReadModelOptions as ReadModelInput } from './read-models/definitio
 import type { ReadAllOptions as ReadAllInput } from './read/read-requests.ts';
 import type { Search as SearchInput } from './read/search.ts';
 import type { SubscriptionTarget as TargetInput } from './read/subscription-requests.ts';
+import type { SubscribeOptions as SubscribeInput } from './read/subscription.ts';
 import type { DomainEvent } from './typed/typed-event.ts';
 
 /** Gives the fields with these keys another type, in each member of a union that has them. */
@@ -27,7 +29,12 @@ export type ConnectionDirectory = With<Input.ConnectionDirectory, 'tls', ClientT
 export type Search = With<SearchInput, 'query', Query | undefined>;
 export type ReadFilter = Filter | Search;
 export type ReadAllOptions = With<ReadAllInput, 'filter', ReadFilter>;
-export type SubscriptionTarget = With<TargetInput, 'filter', ReadFilter>;
+export type SubscriptionTarget = With<
+  With<TargetInput, 'filter', ReadFilter>,
+  'after',
+  number | 'end' | null | undefined
+>;
+export type SubscribeOptions = With<SubscribeInput, 'store', StoreIdentity | null | undefined>;
 export type NewGroup = With<GroupInput, 'filter', Filter>;
 
 export interface TransactionOptions extends TransactionInput {

@@ -8,7 +8,7 @@ import type { ServerProjectionTrial } from '../domain/projection-trial.ts';
 import { PROJECTION_STATUSES } from '../domain/server-projection.ts';
 import type { ServerProjection, ServerProjectionImport } from '../domain/server-projection.ts';
 import * as wire from '../wire/gen/graveyar/v1/projections.ts';
-import { checkBoolean, checkText, checkWhole, invalid } from './arguments.ts';
+import { callOf, checkBoolean, checkKeys, checkText, checkWhole } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
 import type { RpcCaller, UnaryMethodDefinition } from './connection/caller.ts';
@@ -23,6 +23,16 @@ export interface NewServerProjection extends CallOptions {
   readonly kurrentRules?: boolean | undefined;
   /** Notes each stream that the script creates in `$projections-NAME-emittedstreams`. */
   readonly tracksStreams?: boolean | undefined;
+}
+
+/**
+ * Options of {@link ServerProjectionsClient.ensure}. `stopped` counts only for a new projection.
+ */
+export interface ServerProjectionVersion extends Omit<NewServerProjection, 'tracksStreams'> {
+  /** Versions count from 1. Raise the version with each change of the script or of its options. */
+  readonly version: number;
+  /** Resets an existing projection when it gets this version. Default: it keeps its states. */
+  readonly reset?: boolean | undefined;
 }
 
 /** What is left out stays as it is. */
@@ -73,6 +83,7 @@ export interface ServerProjectionState<State = unknown, Result = State> {
 }
 
 const SERVICE = wire.ProjectionsService;
+const EDIT_KEYS = ['script', 'emit', 'kurrentRules', 'reset'] as const;
 
 /** A call that names a missing projection rejects with the code PROJECTION_NOT_FOUND. */
 export class ServerProjectionsClient {
@@ -88,6 +99,7 @@ export class ServerProjectionsClient {
    * @example await client.serverProjections.create('totals', await readFile('totals.js', 'utf8'));
    */
   async create(name: string, script: string, options: NewServerProjection = {}): Promise<void> {
+    const call = callOf(options, ['emit', 'stopped', 'kurrentRules', 'tracksStreams']);
     const emit = checkBoolean(options.emit ?? false, 'emit');
     const stopped = checkBoolean(options.stopped ?? false, 'stopped');
     const kurrentRules = checkBoolean(options.kurrentRules ?? false, 'kurrentRules');
@@ -101,13 +113,36 @@ export class ServerProjectionsClient {
       tracksStreams,
       id: randomUUID(),
     };
-    await this.#change(SERVICE.createProjection, request, options);
+    await this.#change(SERVICE.createProjection, request, call);
+  }
+
+  /**
+   * Creates a projection, or updates it to a higher version. A lower version changes nothing, so
+   * every instance of a service can call this at its start. Resolves to the version that the
+   * projection has then. Rejects with the code PROJECTION_CHANGED if this version had another
+   * script.
+   * @example await client.serverProjections.ensure('totals', 'fromAll().when({})', { version: 1 });
+   */
+  async ensure(name: string, script: string, options: ServerProjectionVersion): Promise<number> {
+    const call = callOf(options, ['version', 'reset', 'emit', 'stopped', 'kurrentRules']);
+    const request: wire.EnsureProjectionRequest = {
+      name: checkText(name, 'name'),
+      script: checkText(script, 'script'),
+      version: checkWhole(options.version, 'version', 1),
+      reset: checkBoolean(options.reset ?? false, 'reset'),
+      emit: checkBoolean(options.emit ?? false, 'emit'),
+      stopped: checkBoolean(options.stopped ?? false, 'stopped'),
+      kurrentRules: checkBoolean(options.kurrentRules ?? false, 'kurrentRules'),
+    };
+    return (await this.#caller.call(SERVICE.ensureProjection, request, call, 'append')).deployedVersion;
   }
 
   /**
    * Changes a projection, which keeps its states and its position. The caller becomes its owner.
+   * After {@link ensure}, another script is refused with the code PROJECTION_CHANGED.
    */
   async update(name: string, change: ServerProjectionChange, options: CallOptions = {}): Promise<void> {
+    checkKeys(change, [...EDIT_KEYS, 'emitFrom', 'imported'], 'change');
     const edit = checkEdit(change);
     const emitFrom = change.emitFrom === undefined ? undefined : checkWhole(change.emitFrom, 'emitFrom');
     const request = { ...edit, name, emitFrom, imported: change.imported };
@@ -124,6 +159,7 @@ export class ServerProjectionsClient {
     change: ServerProjectionEdit,
     options: CallOptions = {},
   ): Promise<string> {
+    checkKeys(change, EDIT_KEYS, 'change');
     const request = { ...checkEdit(change), name: checkText(name, 'name'), etag: checkText(etag, 'etag') };
     return (await this.#caller.call(SERVICE.replaceProjection, request, options, 'append')).etag;
   }
@@ -133,7 +169,8 @@ export class ServerProjectionsClient {
    * the script cannot handle is a part of the report, and no rejection.
    */
   async try(name: string, script: string, options: ServerProjectionTrialOptions = {}): Promise<ServerProjectionTrial> {
-    const request = (): wire.TryProjectionRequest => ({
+    const call = callOf(options, ['emit', 'kurrentRules', 'limit', 'from', 'resume']);
+    const request: wire.TryProjectionRequest = {
       name: checkText(name, 'name'),
       script: checkText(script, 'script'),
       emit: checkBoolean(options.emit ?? false, 'emit'),
@@ -141,8 +178,8 @@ export class ServerProjectionsClient {
       limit: checkWhole(options.limit ?? trialLimits.defaultSteps, 'limit', 1, trialLimits.steps),
       from: checkWhole(options.from ?? 0, 'from'),
       resume: checkBoolean(options.resume ?? false, 'resume'),
-    });
-    const { knowsResume: _, ...report } = await this.#caller.call(SERVICE.tryProjection, request, options);
+    };
+    const { knowsResume: _, ...report } = await this.#caller.call(SERVICE.tryProjection, request, call);
     // A later release may have more limits.
     return { ...report, ...failureOf(report), outcome: TRIAL_OUTCOMES[report.outcome - 1] ?? 'size-limit' };
   }
@@ -175,8 +212,9 @@ export class ServerProjectionsClient {
    * `eraseOutput` is set. Succeeds when there is none.
    */
   async delete(name: string, options: CallOptions & { readonly eraseOutput?: boolean } = {}): Promise<void> {
+    const call = callOf(options, ['eraseOutput']);
     const eraseOutput = checkBoolean(options.eraseOutput ?? false, 'eraseOutput');
-    await this.#change(SERVICE.deleteProjection, { name, eraseOutput }, options);
+    await this.#change(SERVICE.deleteProjection, { name, eraseOutput }, call);
   }
 
   /** Returns a projection with its script, status and lag. */
@@ -204,17 +242,15 @@ export class ServerProjectionsClient {
 
   /** Like {@link state}, but returns JSON text, in which integers beyond 2^53 keep their digits. */
   async stateJson(name: string, options: ServerProjectionStateOptions = {}): Promise<ServerProjectionState<string>> {
-    const request = (): wire.GetProjectionStateRequest => {
-      if (typeof options !== 'object') throw invalid('options', 'is not an object', 'for example { partition }');
-      const { partition = '', atLeast = null } = options;
-      return {
-        name: checkText(name, 'name'),
-        partition: checkText(partition, 'partition'),
-        atLeast: atLeast === null || atLeast === 'end' ? undefined : checkWhole(atLeast, 'atLeast'),
-        wait: atLeast === 'end',
-      };
+    const call = callOf(options, ['partition', 'atLeast']);
+    const { partition = '', atLeast = null } = options;
+    const request: wire.GetProjectionStateRequest = {
+      name: checkText(name, 'name'),
+      partition: checkText(partition, 'partition'),
+      atLeast: atLeast === null || atLeast === 'end' ? undefined : checkWhole(atLeast, 'atLeast'),
+      wait: atLeast === 'end',
     };
-    const { state, result, position = null } = await this.#caller.call(SERVICE.getProjectionState, request, options);
+    const { state, result, position = null } = await this.#caller.call(SERVICE.getProjectionState, request, call);
     return { state: textOf(state), result: textOf(result), position };
   }
 
@@ -241,7 +277,6 @@ export class ServerProjectionsClient {
 }
 
 function checkEdit(change: ServerProjectionEdit): Omit<wire.ReplaceProjectionRequest, 'name' | 'etag'> {
-  if (typeof change !== 'object') throw invalid('change', 'is not an object', 'for example { script }');
   const script = change.script === undefined ? undefined : checkText(change.script, 'script');
   const emit = change.emit === undefined ? undefined : checkBoolean(change.emit, 'emit');
   const kurrentRules =

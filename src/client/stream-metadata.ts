@@ -15,7 +15,7 @@ import type {
 } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { ChangeOptions } from './append/append-options.ts';
 import { removalId } from './append/removal-id.ts';
-import { checkBoolean, checkKeys, checkList, checkOptionalWhole, checkText } from './arguments.ts';
+import { checkBoolean, checkKeys, checkList, checkOptionalWhole, checkText, invalid } from './arguments.ts';
 import { InvalidArgumentError } from './errors.ts';
 import { expectedMessage } from './new-event.ts';
 import type { Expected } from './new-event.ts';
@@ -45,6 +45,7 @@ export interface StreamMetadata {
   readonly truncateBefore?: number;
   /** Keeps no ids of removed appends. That saves space, but a retry of one counts as new. */
   readonly forgetRemovedIds?: boolean;
+  /** A stream that has an ACL refuses metadata without one. `{}` removes the ACL. */
   readonly acl?: StreamAcl;
   /**
    * Further members, stored as a JSON object. A number with more digits than `number` holds is read
@@ -90,7 +91,9 @@ export function setMetadataRequest(
   const message = metadataMessage(metadata);
   return {
     streamId: checkText(streamId, 'streamId'),
-    ...(backdated === true ? { metadata: undefined, backdatedMetadata: message } : { metadata: message }),
+    ...(checkBoolean(backdated ?? false, 'backdated')
+      ? { metadata: undefined, backdatedMetadata: message }
+      : { metadata: message }),
     expectedVersion: expectedMessage(expectedVersion),
     id: checkText(id, 'id'),
     store: checkStore(store),
@@ -115,6 +118,8 @@ export function deleteStreamRequest(
   streamId: string,
   { expectedVersion = 'any', tombstone = false, store, deletionId, metadataEventId }: DeleteOptions,
 ): DeleteStreamRequest {
+  if (deletionId !== undefined && metadataEventId !== undefined)
+    throw invalid('deletionId', 'is set together with metadataEventId', 'one of them');
   const deletion = deletionMessage({ streamId, expectedVersion, tombstone }, deletionId);
   return { ...deletion, id: checkText(metadataEventId ?? deletion.id, 'metadataEventId'), store: checkStore(store) };
 }

@@ -28,7 +28,7 @@ export interface Outcome<E extends DomainEvent> {
 export function given<State, Command, E extends DomainEvent, Input extends DomainEvent = E>(
   decider: Decider<State, Command, E, Input>,
   events: readonly NoInfer<NewTypedEvent<E | Input>>[] = [],
-  options: NoInfer<Pick<TypedOptions<E>, 'schemas'>> = {},
+  options: NoInfer<Pick<TypedOptions<E>, 'schemas' | 'formerly'>> = {},
 ): { readonly when: (command: Command) => Outcome<E | Input> } {
   const codec = new EventCodec<E>(options);
   const runner = new DeciderRunner(decider, codec);

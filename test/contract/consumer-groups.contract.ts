@@ -66,7 +66,7 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       expect(await client.groups.get('mailer')).toMatchObject({
         name: 'mailer',
         source: { filter: { kind: 'type-prefix', prefix: 'order-' }, includeSystem: false },
-        settings: { strategy: 'ordered', parkedPolicy: 'continue', inFlightMax: 100, retriesMax: 10 },
+        settings: { strategy: 'ordered', parkedPolicy: 'hold', inFlightMax: 100, retriesMax: 10 },
         consumers: [],
         settledUntil: null,
       });
@@ -192,7 +192,10 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
     });
 
     it('delivers again what a handler refuses, then parks it', async () => {
-      await client.groups.create('g', { stream: 'a', settings: { retriesMax: 2, firstRetryMillis: 1 } });
+      await client.groups.create('g', {
+        stream: 'a',
+        settings: { retriesMax: 2, firstRetryMillis: 1, parkedPolicy: 'continue' },
+      });
       await appendNumbers(client, ['a'], 2);
       const attempts: number[] = [];
       const worker = client.consume('g', (one, { attempt }) => {

@@ -1,10 +1,12 @@
 // Erasing by selection: what it reaches, what it leaves, who may do it, and a crash at each step.
+import { randomUUID } from 'node:crypto';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { EraseSelector, GraveyarClient } from '../../src/client/index.ts';
-import { decodeErasure, mergeRanges } from '../../src/domain/removal/erasure.ts';
+import { decodeErasure, erasureEvent, mergeRanges } from '../../src/domain/removal/erasure.ts';
 import { StoreError } from '../../src/domain/errors.ts';
 import { systemClock } from '../../src/lib/clock.ts';
 import { eraseMatchingMethod } from '../../src/grpc/native/erase-matching.ts';
+import { deletionOf } from '../../src/grpc/native/metadata-request.ts';
 import type { EventPipeline } from '../../src/pipeline/event-pipeline.ts';
 import { EraseMatchingRequest } from '../../src/wire/gen/graveyar/v1/event_store.ts';
 import { account } from '../support/client/accounts.ts';
@@ -21,12 +23,15 @@ const eventOf = (name: string) => ({ type: 't', data: { who: { name } }, metadat
 const ANN = eventOf('ann');
 const BEN = eventOf('ben');
 
-/** The erased ranges of each stream, such as `0-1,3-3`. */
+/** The erased ranges of each stream of the application, such as `0-1,3-3`. */
 async function erasedIn(client: GraveyarClient): Promise<Record<string, string>> {
   const all = await client.readAll({ includeSystem: true }).toArray();
   const erasures = all.flatMap(({ streamId, data }) => (streamId === '$erasures' ? (decodeErasure(data) ?? []) : []));
   const entries = Array.from(
-    Map.groupBy(erasures, ({ streamId }) => streamId),
+    Map.groupBy(
+      erasures.filter(({ streamId }) => !streamId.startsWith('$')),
+      ({ streamId }) => streamId,
+    ),
     ([id, own]) =>
       [
         id,
@@ -67,7 +72,9 @@ describe.each(['memory', 'CQL'])('a selection in %s', (engine) => {
     return client;
   }
 
-  const ofAnn = { 'a-cut': '0-0,2-2', 'a-revived': '0-3,5-5' };
+  // The CQL store has reclaimed its removed events, so no search can find them.
+  const removed = engine === 'CQL' ? {} : { 'a-deleted': '2-2', 'a-closed': '2-2', 'a-emptied': '2-2' };
+  const ofAnn = { 'a-cut': '0-0,2-2', 'a-revived': '0-3,5-5', ...removed };
   const ofTenant = { 'a-cut': '0-3', 'a-deleted': '0-3', 'a-closed': '0-3', 'a-revived': '0-5', 'a-emptied': '0-3' };
   it.each<[EraseSelector, number, object]>([
     [{ tag: 'ann' }, 3, { ...ofAnn, b: '2-2' }],
@@ -83,10 +90,41 @@ describe.each(['memory', 'CQL'])('a selection in %s', (engine) => {
     expect([dry.events, dry.position, await erasedIn(client)]).toEqual([events, null, {}]);
     const erased = await client.eraseMatching(selector, WHY);
     expect(erased).toMatchObject({ events, streamIds: dry.streamIds, appendedMeanwhile: false });
-    expect(erased.warnings.join().includes('wholly removed')).toBe(!('streamPrefix' in selector));
     expect(await erasedIn(client)).toEqual(ranges);
-    expect(await client.eraseMatching({ tag: 'nobody' }, WHY)).toMatchObject({ events: 0, position: erased.position });
+    const none = await client.eraseMatching({ tag: 'nobody' }, WHY);
+    // Reclaimed events need an erasure of their own, which clears the files.
+    expect([none.events, none.position === erased.position]).toEqual([0, engine !== 'CQL']);
     expect(await client.eraseMatching(selector, { dryRun: true })).toMatchObject({ events: 0 });
+  });
+
+  const rules = { maxCount: 9, forgetRemovedIds: true, acl: { read: ['staff'] } };
+  it.each<[string, (client: GraveyarClient, stream: string) => Promise<unknown>]>([
+    ['all events', (client, stream) => client.eraseEvents(stream, 'all', WHY)],
+    ['the stream', (client, stream) => client.eraseStream(stream, WHY)],
+    ['a prefix', (client, streamPrefix) => client.eraseMatching({ streamPrefix }, WHY)],
+    [
+      'its value',
+      (client, within) => client.eraseMatching({ metadata: { key: 'who.name', value: 'ann' }, within }, WHY),
+    ],
+  ])('erases custom metadata with %s, whether or not the stream has events', async (_, erase) => {
+    const client = await filled();
+    for (const stream of ['b', 'no-events']) {
+      await client.setStreamMetadata(stream, { ...rules, custom: ANN.data });
+      await erase(client, stream);
+      expect((await client.streamMetadata(stream)).metadata).toEqual(rules);
+    }
+    await client.deleteStream('b');
+    expect((await client.streamMetadata('b')).metadata).toEqual(rules);
+  });
+
+  it('keeps the metadata that was set after the first attempt of a repeated erasure', async () => {
+    const client = await filled();
+    for (const stream of ['b', 'a-cut']) {
+      const erase = () => client.eraseEvents(stream, 'all', { ...WHY, erasureId: 'once' });
+      const position = await erase();
+      await client.setStreamMetadata(stream, { custom: BEN.data });
+      expect([await erase(), (await client.streamMetadata(stream)).metadata.custom]).toEqual([position, BEN.data]);
+    }
   });
 });
 
@@ -175,10 +213,28 @@ it.each([true, false])('counts no erased event of a stream that takes several pa
   });
 });
 
-it('passes the tombstone of a stream that never had events', async () => {
+it('erases only the metadata of a tombstoned stream that never had events', async () => {
   const client = (await serviceOfTest()).client();
   await client.deleteStream('a', { tombstone: true });
-  expect(await client.eraseMatching({ streamPrefix: 'a' }, WHY)).toMatchObject({ events: 0, position: null });
+  expect(await client.eraseMatching({ streamPrefix: 'a' }, WHY)).toMatchObject({ events: 0, position: 1 });
+});
+
+it('lets no deletion copy custom metadata whose erasure is decided but not applied', async () => {
+  const service = await serviceOfTest();
+  const client = service.client();
+  await client.append('a', [ANN]);
+  await client.setStreamMetadata('a', { maxCount: 9, custom: ANN.data });
+  const expectedVersion = { kind: 'any' } as const;
+  const erasure = { streamId: '$$a', ranges: null, ...WHY };
+  const events = [erasureEvent(randomUUID(), { requestedBy: '' })];
+  const deletion = deletionOf({ streamId: 'a', expectedVersion, tombstone: false, id: '' }, '');
+  const { signal } = new AbortController();
+  await Promise.all(
+    [{ streamId: '$erasures', events, expectedVersion, erasure }, deletion].map((part) =>
+      service.pipeline.append({ streams: [part], condition: null }, signal),
+    ),
+  );
+  expect(await client.streamMetadata('a')).toEqual({ metadata: { maxCount: 9 }, revision: 1, deleted: true });
 });
 
 it("drops the cached states of the client's command handlers", async () => {
@@ -220,7 +276,9 @@ it('checks the rights for the whole scope first, and then passes over no hidden 
   const service = await startSecured();
   const admin = service.as();
   for (const stream of ['a-open', 'a-hidden', 'b']) await admin.append(stream, [ANN]);
-  await admin.setStreamMetadata('a-hidden', { acl: { read: [] } });
+  for (const stream of ['a-hidden', 'a-gone']) await admin.setStreamMetadata(stream, { acl: { read: [] } });
+  await admin.setStreamMetadata('b-gone', { custom: ANN.data });
+  for (const stream of ['a-gone', 'b-gone']) await admin.append(stream, [ANN]).then(() => admin.deleteStream(stream));
   const grant = (...actions: string[]) => admin.access.setRole('own', [{ actions, streams: 'a-*' }]);
   await grant('read', 'erase');
   await admin.access.setUser('own', { password: 'long password', roles: ['own'] });
@@ -233,8 +291,13 @@ it('checks the rights for the whole scope first, and then passes over no hidden 
   const dry = await client.eraseMatching({ streamPrefix: 'a-' }, { dryRun: true });
   expect(dry).toMatchObject({ events: 2, streamIds: ['a-open'] });
   await grant('backup', 'erase');
+  const byValue = await client.eraseMatching(
+    { data: { key: 'who.name', value: 'ann' }, within: 'a-' },
+    { dryRun: true },
+  );
+  expect(byValue.streamIds).toEqual(['a-open', 'a-hidden', 'a-gone']);
   await client.eraseMatching({ tag: 'ann', within: 'a-' }, WHY);
-  expect(await erasedIn(admin)).toEqual({ 'a-open': '0-0', 'a-hidden': '0-0' });
+  expect(await erasedIn(admin)).toEqual({ 'a-open': '0-0', 'a-hidden': '0-0', 'a-gone': '0-0' });
   expect(service.audit).toContainEqual(expect.objectContaining({ target: 'a-*', outcome: 'ok' }));
   expect(JSON.stringify(service.audit)).not.toMatch(/\bann\b/);
 });

@@ -13,7 +13,10 @@ const FUTURE = new Date('2100-01-01T00:00:00Z');
 
 /** A consumer group `g`, whose consumer fails for the types in `failing`. */
 async function consumed(client: GraveyarClient, group: NewGroup = {}) {
-  await client.groups.create('g', { ...group, settings: { retriesMax: 0, ...group.settings } });
+  await client.groups.create('g', {
+    ...group,
+    settings: { retriesMax: 0, parkedPolicy: 'continue', ...group.settings },
+  });
   const failing = new Set(['bad', 'worse']);
   const handled: string[] = [];
   const worker = client.consume('g', ({ streamId, revision, type }) => {
@@ -113,7 +116,7 @@ describe('held events', () => {
     const { groups } = await scene(HOLD);
     const lost = new StoreError('OUTCOME_UNKNOWN', 'lost', { reason: 'lost' });
     using unpark = vi.spyOn(ConsumerGroups.prototype, 'unpark').mockRejectedValueOnce(lost);
-    await expect(groups.discard('g', { releaseHeld: true })).rejects.toThrow('may have taken effect');
+    await expect(groups.discard('g', { all: true, releaseHeld: true })).rejects.toThrow('may have taken effect');
     expect(unpark).toHaveBeenCalledOnce();
   });
 
@@ -126,7 +129,7 @@ describe('held events', () => {
     const write = async (): Promise<void> => {
       while (counts.length === 0) await append('a', 'good');
     };
-    await Promise.all([write(), write(), groups[verb]('g').then((count) => counts.push(count))]);
+    await Promise.all([write(), write(), groups[verb]('g', { all: true }).then((count) => counts.push(count))]);
     const { lastRevision } = await append('a', 'good');
     await settled();
     const all = Array.from({ length: lastRevision + 1 }, (_, revision) => `a${revision}`);

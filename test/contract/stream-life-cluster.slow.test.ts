@@ -37,6 +37,7 @@ async function open(): Promise<LifeSubject> {
   return {
     client: readingFromAll(clients, leading),
     clock: null,
+    erasesMetadata: true,
     close: async () => {
       for (const { service } of services) await service.stop();
       for (const pipeline of pipelines.values()) await pipeline.stop();

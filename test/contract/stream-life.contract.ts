@@ -27,6 +27,8 @@ export interface LifeSubject {
   readonly clock: ManualClock | null;
   /** Reclaims the space of everything that is removed now. */
   readonly reclaim?: () => Promise<void>;
+  /** Whether an erasure also takes the stream's custom metadata, which the model does not know. */
+  readonly erasesMetadata?: boolean;
   readonly close: () => Promise<void>;
 }
 
@@ -195,7 +197,7 @@ async function readWhileDeleting({ client }: LifeSubject, change: 'delete' | 'se
   return revisions;
 }
 
-async function play({ client, clock, reclaim }: LifeSubject, steps: readonly Step[]): Promise<void> {
+async function play({ client, clock, reclaim, erasesMetadata }: LifeSubject, steps: readonly Step[]): Promise<void> {
   const model = new LifeModel();
   const now = (): number => clock?.micros ?? 0;
   let ids = 1;
@@ -205,11 +207,17 @@ async function play({ client, clock, reclaim }: LifeSubject, steps: readonly Ste
     } else {
       const one = clock === null && step.kind === 'metadata' ? { ...step, maxAgeSeconds: null } : step;
       const numbers = Array.from({ length: one.kind === 'append' ? one.count : 1 }, () => ids++);
-      expect(await act(client, one, numbers), JSON.stringify(one)).toBe(applyStep(model, one, numbers, now()));
+      const wanted: string[] = [applyStep(model, one, numbers, now())];
+      if (erasesMetadata === true && erasesAll(one) && model.hasOnlyMetadata(one.name)) wanted.push('done');
+      expect(await act(client, one, numbers), JSON.stringify(one)).toBeOneOf(wanted);
     }
     await reclaim?.();
     await compare(client, model, now());
   }
+}
+
+function erasesAll(one: LifeStep): boolean {
+  return (one.kind === 'erase-stream' || (one.kind === 'erase' && one.count === null)) && one.expected === 'any';
 }
 
 /** Runs a step on the store. Returns the code of the error, or `done`. */

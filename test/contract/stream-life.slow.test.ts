@@ -69,6 +69,7 @@ streamLifeContract(
     return {
       client: pipelineOver(service.client(), stop),
       clock,
+      erasesMetadata: true,
       close: async () => {
         await service.stop();
         await close();

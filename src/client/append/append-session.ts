@@ -52,6 +52,8 @@ export interface SessionAppendOptions extends Pick<AppendOptions, 'store'> {
   readonly createdAt?: number;
 }
 
+const APPEND_KEYS = ['expectedVersion', 'store', 'createdAt'] as const;
+
 /** How often the session checks for expired appends. */
 const SWEEP_MILLIS = 500;
 /** When this many bytes are in flight, the window is full regardless of the number of appends. */
@@ -96,7 +98,7 @@ export class AppendSession {
   constructor(caller: RpcCaller, options: SessionOptions) {
     this.#caller = caller;
     this.#backoff = new Backoff(caller.settings.backoff);
-    checkOptions(options, 'options');
+    checkOptions(options, ['window', 'queue', 'store']);
     this.#store = options.store;
     const window = options.window ?? 256;
     const queue = options.queue ?? 10_000;
@@ -126,7 +128,7 @@ export class AppendSession {
     }
     const span = this.#caller.settings.traces.startAppend('append', streamId);
     const result = new Promise<AppendResult>((resolve, reject) => {
-      checkOptions(options, 'options');
+      checkOptions(options, APPEND_KEYS);
       const { expectedVersion, createdAt } = options;
       if (createdAt !== undefined) checkWhole(createdAt, 'createdAt');
       const message = appendMessage(streamId, events, expectedVersion);

@@ -4,7 +4,9 @@
  * everything else a client does for an append of many events. A test compares the result with the
  * generated code.
  */
+import { limits } from '../../domain/limits.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { countText } from '../../domain/validate/validate-text.ts';
 import { CONTENT_TYPE, DATA, ID, METADATA, TAGS, TYPE } from '../../lib/protobuf/event-fields.ts';
 import { REQUEST, STORE } from '../../lib/protobuf/tags.ts';
 import {
@@ -20,6 +22,7 @@ import {
 import { varintLength } from '../../lib/varint.ts';
 import type { Event, ExpectedVersion } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { ExpectedVersion as ExpectedVersionMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { invalid } from '../arguments.ts';
 
 /** One append to one stream, complete but not encoded. */
 export interface StreamAppendMessage {
@@ -30,6 +33,13 @@ export interface StreamAppendMessage {
   readonly createdAt?: number | undefined;
   readonly missedEvents?: boolean;
   readonly store?: StoreIdentity | undefined;
+}
+
+/** The gRPC library would refuse such a request itself, without naming a field. */
+export function checkRequestBytes(bytes: number, field: string): void {
+  if (bytes <= limits.requestBytes) return;
+  const rule = `at most ${countText(limits.appendBytes)} bytes in one append or transaction`;
+  throw invalid(field, `take ${countText(bytes)} bytes`, rule);
 }
 
 /** The serialized AppendEventRequest, in a buffer of its own. */
@@ -43,6 +53,7 @@ export function encodeAppend(append: StreamAppendMessage): Uint8Array {
   if (missedEvents) length += 2;
   const storeLength = store === undefined ? 0 : textLength(store.clusterId) + textLength(store.lineage);
   if (store !== undefined) length += fieldLength(storeLength);
+  checkRequestBytes(length, 'events');
   const target = Buffer.allocUnsafe(length);
   let at = writeText(target, 0, REQUEST.streamId, streamId);
   for (const [i, event] of events.entries()) {

@@ -1,6 +1,7 @@
 /**
  * Transactions: appends to several streams that take effect together, and their messages.
  */
+import type { ErasedFields } from '../../domain/removal/erased-fields.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { queryMessage } from '../../wire/filter.ts';
 import type {
@@ -8,15 +9,16 @@ import type {
   AppendTransactionRequest,
   ImportedAppend,
 } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { asNumber, checkList, checkOptions, checkOptionalWhole, checkWhole, invalid } from '../arguments.ts';
+import { asNumber, checkBoolean, checkKeys, checkList, checkOptionalWhole, checkWhole, invalid } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
+import { fieldsMessage } from '../erased-fields.ts';
 import { appendMessage } from '../new-event.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
 import { checkStore } from '../read/read-requests.ts';
 import { checkQuery } from '../read/request-fields.ts';
-import type { QueryInput } from '../read/request-fields.ts';
 import { deletionMessage } from '../stream-metadata.ts';
 import type { StreamDeletion } from '../stream-metadata.ts';
+import type { Condition } from './append-options.ts';
 
 /** One stream's part of a transaction. */
 export interface TransactionPart {
@@ -34,18 +36,22 @@ export interface TransactionPart {
   readonly firstRevision?: number | undefined;
   /** Only with `sequence`: stores the events as erased. */
   readonly erased?: boolean | undefined;
+  /** Only with `sequence`: the fields that each of the events has lost. */
+  readonly erasedFields?: ErasedFields | undefined;
+}
+
+/** Fails a transaction with WrongExpectedVersionError. A deleted stream counts as none. */
+export interface VersionCheck {
+  readonly streamId: string;
+  readonly expectedVersion: Exclude<Expected, 'any'>;
 }
 
 /** Options of `GraveyarClient.transaction`. */
 export interface TransactionOptions extends CallOptions {
-  /**
-   * Fails the transaction when an event after `afterPosition` matches `query`. Without
-   * `afterPosition`, or with null, any event counts. With `all` instead of a query, every event
-   * outside of system streams matches.
-   */
-  readonly condition?: ({ readonly query: QueryInput } | { readonly all: true; readonly query?: never }) & {
-    readonly afterPosition?: number | null | undefined;
-  };
+  /** A rule that spans streams. */
+  readonly condition?: Condition;
+  /** Streams that must be at a version, although nothing is appended to them. */
+  readonly checks?: readonly VersionCheck[];
   /** Streams to delete in the same transaction, other than those of the parts. */
   readonly deletions?: readonly StreamDeletion[];
   /**
@@ -66,32 +72,57 @@ export interface TransactionOptions extends CallOptions {
   readonly store?: StoreIdentity | null | undefined;
 }
 
+const SEQUENCE_KEYS = ['createdAt', 'firstRevision', 'erased', 'erasedFields'] as const;
+const PART_KEYS = ['streamId', 'events', 'expectedVersion', ...SEQUENCE_KEYS] as const;
+
 /** Throws {@link InvalidArgumentError}. */
 export function transactionMessage(
   parts: readonly TransactionPart[],
   { condition, deletions = [], deletionId, store, sequence }: TransactionOptions,
 ): AppendTransactionRequest {
+  const isSequence = checkBoolean(sequence ?? false, 'sequence');
   return {
-    appends: checkList(parts, 'parts', (part, field) => {
-      checkOptions(part, field);
-      const { streamId, events, expectedVersion, createdAt, erased } = part as TransactionPart;
-      const plain = appendMessage(streamId, events, expectedVersion, `${field}.`);
-      const message = sequence === true && erased === true ? { ...plain, erased } : plain;
-      if (sequence !== true || createdAt === undefined) return message;
-      return { ...message, createdAt: checkOptionalWhole(createdAt, `${field}.createdAt`) };
+    appends: checkList(parts, 'parts', (given, field) => {
+      const part = given as TransactionPart;
+      checkKeys(part, PART_KEYS, field);
+      const plain = appendMessage(part.streamId, part.events, part.expectedVersion, `${field}.`);
+      const importing = SEQUENCE_KEYS.find((key) => (part[key] ?? false) !== false);
+      if (plain.events.length === 0 && !isSequence) {
+        const rule = 'at least one event; to demand only a version of a stream, use the option checks';
+        throw invalid(`${field}.events`, 'is empty', rule);
+      }
+      if (importing === undefined) return plain;
+      if (!isSequence) throw invalid(`${field}.${importing}`, 'is set', 'only with the option sequence');
+      const erased = checkBoolean(part.erased ?? false, `${field}.erased`) ? true : undefined;
+      const erasedFields = part.erasedFields && fieldsMessage(part.erasedFields, `${field}.erasedFields`);
+      return { ...plain, erased, erasedFields, createdAt: checkOptionalWhole(part.createdAt, `${field}.createdAt`) };
     }),
     imports: [],
-    condition: condition && {
-      ...matchFields(condition),
-      afterPosition: checkOptionalWhole(asNumber(condition.afterPosition ?? undefined), 'condition.afterPosition'),
-    },
+    condition: condition === undefined ? undefined : conditionMessage(condition),
     store: checkStore(store),
-    sequence: sequence === true ? true : undefined,
-    deletions: checkList(deletions, 'deletions', (deletion, field) => {
-      checkOptions(deletion, field);
-      return deletionMessage(deletion as StreamDeletion, deletionId, `${field}.`);
+    sequence: isSequence ? true : undefined,
+    deletions: checkList(deletions, 'deletions', (given, field) => {
+      const deletion = given as StreamDeletion;
+      checkKeys(deletion, ['streamId', 'expectedVersion', 'tombstone'], field);
+      return deletionMessage(deletion, deletionId, `${field}.`);
     }),
   };
+}
+
+/** Returns the checks as appends without events. Throws {@link InvalidArgumentError}. */
+export function checkMessages(
+  { checks = [], sequence }: TransactionOptions,
+  hasChanges: boolean,
+): AppendTransactionRequest['appends'] {
+  return checkList(checks, 'checks', (given, field) => {
+    const check = given as VersionCheck;
+    checkKeys(check, ['streamId', 'expectedVersion'], field);
+    if (!hasChanges) throw invalid('parts', 'is empty', 'at least one part or deletion beside the checks');
+    if (sequence === true) throw invalid('checks', 'is set together with sequence', 'one of them');
+    const message = appendMessage(check.streamId, [], check.expectedVersion, `${field}.`);
+    if (message.expectedVersion !== undefined) return message;
+    throw invalid(`${field}.expectedVersion`, 'demands nothing', "a revision, 'no-stream' or 'stream-exists'");
+  });
 }
 
 /**
@@ -102,12 +133,7 @@ export function withImports(
   message: AppendTransactionRequest,
   parts: readonly TransactionPart[],
 ): AppendTransactionRequest {
-  const placed = parts.findIndex(({ firstRevision }) => firstRevision !== undefined);
-  if (message.sequence !== true) {
-    if (placed !== -1) throw invalid(`parts[${placed}].firstRevision`, 'is set', 'only with the option sequence');
-    return message;
-  }
-  if (placed === -1) return message;
+  if (parts.every(({ firstRevision }) => firstRevision === undefined)) return message;
   const imports = parts.map((part, at): ImportedAppend => ({
     append: message.appends[at],
     firstRevision: checkOptionalWhole(part.firstRevision, `parts[${at}].firstRevision`),
@@ -124,8 +150,12 @@ function hasSourcePositions({ events, firstRevision }: TransactionPart): boolean
   return firstRevision !== undefined && events.some(({ sourcePosition }) => sourcePosition !== undefined);
 }
 
-function matchFields({ query, all }: { readonly query?: unknown; readonly all?: unknown }): AppendCondition {
-  if (all !== true) return { query: queryMessage(checkQuery(query, 'condition.query')) };
+function conditionMessage(condition: Condition): AppendCondition {
+  checkKeys(condition, ['query', 'all', 'afterPosition'], 'condition');
+  const afterPosition = checkOptionalWhole(asNumber(condition.afterPosition ?? undefined), 'condition.afterPosition');
+  const { query, all = false } = condition as { readonly query?: unknown; readonly all?: unknown };
+  if (!checkBoolean(all, 'condition.all'))
+    return { query: queryMessage(checkQuery(query, 'condition.query')), afterPosition };
   if (query !== undefined) throw invalid('condition', 'has both query and all', 'one of them');
-  return { query, all };
+  return { query, all: true, afterPosition };
 }

@@ -3,6 +3,7 @@
  * they have changed. The command loop knows streams and queries only through it. Only types.
  */
 import type { AppendResult } from '../../domain/append.ts';
+import type { Query } from '../../domain/query/query.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { CallOptions } from '../client-options.ts';
 import type { NewEvent } from '../new-event.ts';
@@ -34,6 +35,8 @@ export interface Boundary<State> {
   readonly streamId: string;
   /** Whether the state is folded from one stream, and so has a revision. */
   readonly isStream: boolean;
+  /** The query of the append's condition. A stream has none. */
+  readonly query?: Query;
   readonly keys: TurnKeys;
   /** Returns a state that needs no call, and may be stale. Returns null if there is none. */
   cached(): FoldedState<State> | null;

@@ -4,6 +4,7 @@
  * Invariants: it decides again only after the store has refused the append, never after an unknown
  * outcome. It reports a rejection, or no events, only for a state that was current during the call.
  */
+import { defined } from '../../lib/assert.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { pause } from '../connection/pause.ts';
@@ -116,12 +117,12 @@ async function attempt<State, Command, E extends DomainEvent>(
   try {
     if (execution.checkOrigin !== null) await execution.checkOrigin(folded);
     checkVersion(boundary.streamId, execution.expectedVersion, last?.revision ?? null);
-    const { events, encoded } = runner.decide(execution.command, held, execution.metadata);
+    const { events, encoded } = runner.decide(execution.command, held, execution.metadata, boundary.query);
     // The new events are folded before the append, so that no event is stored that `evolve`
     // refuses.
     const included = encoded.filter((event) => boundary.includes(event));
     decision = {
-      events: events.map((event) => runner.outputOf(event)),
+      events: events.map((event, at) => runner.outputOf(event, defined(encoded[at], 'an encoded event'))),
       encoded,
       next: runner.evolveNew(held, included),
     };

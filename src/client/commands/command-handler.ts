@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { isSameStore } from '../../domain/store-identity.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { asNumber, checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
+import { asNumber, CALL_KEYS, callOf, checkKeys, checkOptions, checkText, checkWhole, invalid } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { waitFor } from '../connection/pause.ts';
 import { timeLeft } from '../connection/time-left.ts';
@@ -96,13 +96,8 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     command: Command,
     options: CommandOptions = {},
   ): Promise<CommandResult<State, E>> {
-    const nextCall = this.#begin(options, 'the command', [
-      'commandId',
-      'expectedVersion',
-      'store',
-      'metadata',
-      'causedBy',
-    ]);
+    const call = callOf(options, ['commandId', 'expectedVersion', 'store', 'metadata', 'causedBy']);
+    const nextCall = this.#begin(call, 'the command');
     const { commandId = null, expectedVersion = 'any' } = options;
     if (commandId !== null && checkText(commandId, 'commandId') === '') {
       throw invalid('commandId', 'is empty', 'text that identifies the command, or none');
@@ -162,10 +157,10 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     }
   }
 
-  #begin(options: CallOptions, what: string, further: readonly string[] = []): NextCall {
-    checkKeys(options, ['signal', 'deadlineMillis', ...further], 'options');
+  #begin(options: CallOptions, what: string): NextCall {
+    checkOptions(options, CALL_KEYS);
     const { signal, deadlineMillis = this.#parts.deadlineMillis } = options;
-    const left = timeLeft(this.#parts.clock, { ...options, deadlineMillis }, what);
+    const left = timeLeft(this.#parts.clock, { deadlineMillis }, what);
     return signal === undefined ? left : () => ({ signal, ...left() });
   }
 

@@ -2,6 +2,7 @@
  * Deciders: an application's rules as pure functions, and how the SDK calls them. Makes no calls.
  */
 import { isPromise } from 'node:util/types';
+import type { Query } from '../../domain/query/query.ts';
 import { asArray, checkFunction, checkObject, invalid } from '../arguments.ts';
 import type { NewEvent } from '../new-event.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
@@ -96,7 +97,8 @@ export class DeciderRunner<State, Command, E extends DomainEvent> {
   evolveStored(held: HeldState<State>, events: readonly RecordedEvent[]): HeldState<State> {
     return this.#after(held, events, (before, recorded) => {
       if (!recorded.erased) return this.#decider.evolve(before, this.contentOf(recorded));
-      if (this.#decider.evolveErased !== undefined) return this.#decider.evolveErased(before, recorded.type);
+      const [type] = this.#codec.names.namesOf(recorded.type);
+      if (this.#decider.evolveErased !== undefined) return this.#decider.evolveErased(before, type);
       throw new UnreadableEventError(recorded, 'was erased: give the decider evolveErased, or delete the stream');
     });
   }
@@ -119,6 +121,7 @@ export class DeciderRunner<State, Command, E extends DomainEvent> {
     command: Command,
     held: HeldState<State>,
     metadata: object | null,
+    condition?: Query,
   ): { events: DomainEvent[]; encoded: NewEvent[] } {
     return this.withDecision(command, held, (decided) => {
       if (isPromise(decided)) {
@@ -131,13 +134,18 @@ export class DeciderRunner<State, Command, E extends DomainEvent> {
         const own = metadata === null ? event.metadata : merged(metadata, event.metadata, `events[${at}].metadata`);
         return detached(event, own, `events[${at}]`);
       });
-      return { events, encoded: events.map((event, at) => this.#codec.encode(event, `events[${at}]`)) };
+      return { events, encoded: events.map((event, at) => this.#codec.encode(event, `events[${at}]`, condition)) };
     });
   }
 
   /** Returns a decided event with the data that its schema returns. */
-  outputOf(event: DomainEvent): E {
-    return this.#codec.outputOf(event);
+  outputOf(event: DomainEvent, encoded: NewEvent): E {
+    return this.#codec.outputOf(event, encoded);
+  }
+
+  /** Returns a query that also finds former names. Throws InvalidArgumentError. */
+  storedQuery(query: unknown, field: string): Query {
+    return this.#codec.queries.query(query, field);
   }
 
   #after<Event>(

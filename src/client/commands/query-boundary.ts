@@ -11,7 +11,6 @@ import { defined } from '../../lib/assert.ts';
 import { checkKeys, checkText } from '../arguments.ts';
 import { StoreChangedError } from '../errors.ts';
 import { eventMessage } from '../new-event.ts';
-import { checkQuery } from '../read/request-fields.ts';
 import type { QueryInput } from '../read/request-fields.ts';
 import { suggestIndex } from '../read/search.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
@@ -35,7 +34,7 @@ export function queryBoundary<State, E extends DomainEvent>(
 ): Boundary<State> {
   checkKeys(target, ['streamId', 'query'], 'target');
   const streamId = checkText(target.streamId, 'target.streamId');
-  const query = checkQuery(target.query, 'target.query');
+  const query = runner.storedQuery(target.query, 'target.query');
   const compiled = new CompiledQuery(query);
   let folded: FoldedState<State> | null = null;
   const load = async (): Promise<FoldedState<State>> => {
@@ -54,6 +53,7 @@ export function queryBoundary<State, E extends DomainEvent>(
   return {
     streamId,
     isStream: false,
+    query,
     keys: keysOf(streamId, query),
     cached: () => null,
     load,

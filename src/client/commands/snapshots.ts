@@ -126,9 +126,9 @@ export class CommandSnapshots<State> {
       const json = stateToJson(held.take());
       const [source, current] = await Promise.all([streamId, own].map((id) => client.streamMetadata(id, nextCall())));
       // Whoever may not read the events may not read their state.
-      const acl = source?.metadata.acl;
-      const wanted = { maxCount: 1, ...(acl === undefined ? {} : { acl }) };
-      if (!isDeepStrictEqual(current?.metadata, wanted)) await client.setStreamMetadata(own, wanted, nextCall());
+      const wanted = { maxCount: 1, acl: source?.metadata.acl ?? {} };
+      if (!isDeepStrictEqual({ acl: {}, ...current?.metadata }, wanted))
+        await client.setStreamMetadata(own, wanted, nextCall());
       let expectedVersion = expected;
       if (expected === 'no-stream') {
         // An erasure after the second fold must find the stream, to make the snapshot conflict.

@@ -5,7 +5,7 @@
 import { defined } from '../../lib/assert.ts';
 import { parseHostPort } from '../../net/host-port.ts';
 import { isThisMachine } from '../../net/proxy.ts';
-import { checkSecret, checkText, invalid } from '../arguments.ts';
+import { checkKeys, checkSecret, checkText, invalid } from '../arguments.ts';
 import type { ClientOptions, Credentials } from '../client-options.ts';
 import { InvalidArgumentError } from '../errors.ts';
 
@@ -46,10 +46,12 @@ function hostOf(address: string): string {
 
 function headerOf(credentials: Credentials): string {
   if ('token' in credentials) {
+    checkKeys(credentials, ['token'], 'credentials');
     const token = checkSecret(credentials.token, 'credentials.token');
     if (isToken(token)) return `Bearer ${token}`;
     throw invalid('credentials.token', 'is not a token', 'ASCII without spaces');
   }
+  checkKeys(credentials, ['username', 'password'], 'credentials');
   const username = checkText(credentials.username, 'credentials.username');
   const password = checkSecret(credentials.password, 'credentials.password');
   if (username.includes(':')) {

@@ -10,7 +10,8 @@ import { waitAtMost, withAnySignal } from '../../lib/flow/deadline.ts';
 import { ClusterService, ListMembersResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
 import type { Endpoints, CallPurpose } from './endpoints.ts';
-import { checkOptions } from '../arguments.ts';
+import { CALL_KEYS, checkOptions } from '../arguments.ts';
+import type { OnlyCall } from '../arguments.ts';
 import { callMetadata } from './call-metadata.ts';
 import { connectFailure, deadlinePassed } from './connect-failure.ts';
 import { ClusterCheck } from './members/cluster-check.ts';
@@ -62,10 +63,7 @@ export interface UnaryMethodDefinition<Request, Response> {
   readonly responseDeserialize: (answer: Buffer) => Response;
 }
 
-interface RetriedOptions extends CallOptions {
-  /** Called before a retry if an earlier attempt may have taken effect. */
-  readonly onDoubt?: () => void;
-}
+type Attempt<T> = (client: Client, request: Uint8Array, deadline: number, authorization: string | null) => Promise<T>;
 
 /** An open bidirectional call. */
 export type DuplexCall = ClientDuplexStream<Buffer, Buffer>;
@@ -101,23 +99,28 @@ export class RpcCaller {
 
   /**
    * Makes a unary call and returns its answer. Rejects with a GraveyarError, or with the signal's
-   * reason. Pass a function for a request that reads `options`: it runs once, after their check.
+   * reason. `onDoubt` is called before a retry if an earlier attempt may have taken effect.
    */
-  call<Request extends object, Response>(
+  call<Request extends object, Response, Options extends CallOptions>(
     method: UnaryMethodDefinition<Request, Response>,
-    message: NoInfer<Request | (() => Request)>,
-    options: RetriedOptions,
+    message: NoInfer<Request>,
+    options: OnlyCall<Options>,
     purpose: CallPurpose = 'read',
+    onDoubt?: () => void,
   ): Promise<Response> {
-    const encode = (): Uint8Array => method.requestSerialize(typeof message === 'function' ? message() : message);
-    return this.#repeat(encode, options, purpose, async (client, request, deadline, authorization) => {
+    const encode = (): Uint8Array => {
+      checkOptions(options as CallOptions, CALL_KEYS);
+      return method.requestSerialize(message);
+    };
+    const attempt: Attempt<Response> = async (client, request, deadline, authorization) => {
       const metadata = callMetadata(purpose === 'append' && this.#endpoints.requiresLeader, authorization);
       const answer = await callOnce(client, method.path, request, metadata, this.#forGrpc(deadline), options.signal);
       return method.responseDeserialize(answer);
-    });
+    };
+    return this.#repeat(encode, options, purpose, attempt, onDoubt);
   }
 
-  /** Like {@link call}, but concurrent appends and transactions share a call. */
+  /** Like {@link call}, but concurrent appends share a call, and `encode` checks the options. */
   append<Result extends Written>(
     kind: AppendMethod<Result>,
     encode: () => Uint8Array,
@@ -132,13 +135,13 @@ export class RpcCaller {
 
   async #repeat<T>(
     encode: () => Uint8Array,
-    options: RetriedOptions,
+    options: CallOptions,
     purpose: CallPurpose,
-    attempt: (client: Client, request: Uint8Array, deadline: number, authorization: string | null) => Promise<T>,
+    attempt: Attempt<T>,
+    onDoubt?: () => void,
   ): Promise<T> {
-    checkOptions(options, 'options');
-    const { signal, deadlineMillis = this.settings.deadlineMillis } = options;
     const request = encode();
+    const { signal, deadlineMillis = this.settings.deadlineMillis } = options;
     const deadline = this.#now() + deadlineMillis;
     let retries: CallRetries | null = null;
     let route = purpose;
@@ -166,7 +169,7 @@ export class RpcCaller {
         retries ??= new CallRetries(this.settings, deadline);
         if (purpose === 'append' && connectFailure(error) === null) retries.reached(failure);
         await retries.after(failure, this.mayTryAgain(failure), signal);
-        if (retries.doubt !== null) options.onDoubt?.();
+        if (retries.doubt !== null) onDoubt?.();
       }
     }
   }
@@ -220,7 +223,7 @@ export class RpcCaller {
     options: CallOptions,
     chosen?: Connection,
   ): AsyncGenerator<Buffer, void, undefined> {
-    checkOptions(options, 'options');
+    checkOptions(options, CALL_KEYS);
     const { signal, deadlineMillis } = options;
     signal?.throwIfAborted();
     let connection = this.#endpoints.next('read', chosen ?? this.reader());

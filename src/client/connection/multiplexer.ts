@@ -33,12 +33,12 @@ export class Multiplexer<Result> {
   }
 
   /** Whether a request that is made now should share a call. Ask once for each request. */
-  admits(request: Uint8Array): boolean {
+  admits(request: Uint8Array, ignoresPause = false): boolean {
     const now = this.#clock.monotonicMillis();
     // A single request is not worth a call that stays open.
     const isSingle = now - this.#usedAt >= IDLE_MILLIS && this.#call?.isOpen !== true;
     this.#usedAt = now;
-    return !isSingle && now >= this.#pausedUntil && request.length <= MESSAGE_BYTES_MAX;
+    return !isSingle && (ignoresPause || now >= this.#pausedUntil) && request.length <= MESSAGE_BYTES_MAX;
   }
 
   /** Admits nothing for a while. */

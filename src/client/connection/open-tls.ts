@@ -7,7 +7,7 @@ import { certificatesOf, pemOf } from '../../net/tls/pem.ts';
 import { TlsFileError, TlsFiles } from '../../net/tls/tls-files.ts';
 import { keyPairOf } from '../../net/tls/tls-rotation.ts';
 import type { ChannelTls } from '../../wire/channel-tls.ts';
-import { invalid } from '../arguments.ts';
+import { checkKeys, invalid } from '../arguments.ts';
 import type { ClientTls, ClientTlsFiles } from '../client-options.ts';
 
 /** Certificates that must be closed. */
@@ -22,6 +22,7 @@ export function openTls(
   tls: ClientTls | ClientTlsFiles,
   { clock, warn }: { readonly clock: Clock; readonly warn: (message: string) => void },
 ): OpenTls {
+  checkKeys(tls, ['ca', 'cert', 'key', 'caFile', 'certFile', 'keyFile', 'serverName'], 'tls');
   const named = tls.serverName === undefined ? {} : { serverName: tls.serverName };
   if (!('caFile' in tls || 'certFile' in tls || 'keyFile' in tls)) {
     const { cert, key } = tls as ClientTls;

@@ -71,7 +71,7 @@ export class CallRetries {
     this.#redirected = false;
     const millis = Math.max(requestedPause(failure), this.#backoff.next());
     if (clock.monotonicMillis() + millis >= this.#deadline)
-      throw afterDoubt(afterNotLeader(failure, this.#refusal), this.doubt);
+      throw afterDoubt(afterUnreachable(failure, this.#refusal), this.doubt);
     await pause(clock, millis, signal);
   }
 }
@@ -86,9 +86,10 @@ function afterRefusal(failure: Error, refusal: Error | null): Error {
   return new DeadlineExceededError(message, failure.retryable, { cause: failure.cause });
 }
 
-/** When most members are down, only the answer of the others shows that there is no leader. */
-function afterNotLeader(failure: Error, refusal: Error | null): Error {
-  if (failure === refusal || !(refusal instanceof NotLeaderError)) return failure;
+/** When some members are down, only the answer of the others shows why nobody serves the call. */
+function afterUnreachable(failure: Error, refusal: Error | null): Error {
+  const isNotServing = refusal instanceof GraveyarError && refusal.code === 'NOT_SERVING';
+  if (failure === refusal || !(refusal instanceof NotLeaderError || isNotServing)) return failure;
   const message = `${failure.message}; previous answer: ${refusal.message}`;
   return new UnavailableError('UNAVAILABLE', message, { cause: failure.cause });
 }

@@ -3,7 +3,8 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import { checkOptions } from '../arguments.ts';
+import { CALL_KEYS, checkOptions } from '../arguments.ts';
+import type { OnlyCall } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { DeadlineExceededError } from '../errors.ts';
 
@@ -12,8 +13,12 @@ import { DeadlineExceededError } from '../errors.ts';
  * the time that is left, or throws {@link DeadlineExceededError}. `what` names the operation.
  * Throws InvalidArgumentError for invalid options.
  */
-export function timeLeft(clock: Clock, options: CallOptions, what: string): () => Pick<CallOptions, 'deadlineMillis'> {
-  checkOptions(options, 'options');
+export function timeLeft<Options extends CallOptions>(
+  clock: Clock,
+  options: OnlyCall<Options>,
+  what: string,
+): () => Pick<CallOptions, 'deadlineMillis'> {
+  checkOptions(options as CallOptions, CALL_KEYS);
   const { deadlineMillis } = options;
   if (deadlineMillis === undefined) return () => ({});
   const end = clock.monotonicMillis() + deadlineMillis;

@@ -114,7 +114,7 @@ export class Deliveries implements AsyncIterable<Delivery> {
   }
 
   async #join(): Promise<ConsumerCall> {
-    checkOptions(this.#options, 'options');
+    checkOptions(this.#options, ['window', 'name', 'onInterruption']);
     const { window = WINDOW, name = '', onInterruption } = this.#options;
     if (onInterruption !== undefined) checkFunction(onInterruption, 'onInterruption');
     const consumer = {

@@ -6,7 +6,7 @@ import { DELIVERY } from '../../lib/protobuf/tags.ts';
 import { RequestReader, skip } from '../../wire/request-reader.ts';
 import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { checkObject, checkWord, invalid } from '../arguments.ts';
+import { checkKeys, checkWord, invalid } from '../arguments.ts';
 import { RecordedEvent, readEvent } from '../read/recorded-event.ts';
 
 /** What happens to an event that was not handled. */
@@ -86,8 +86,8 @@ export class Delivery {
 }
 
 /** Accepts any string as the reason and any number as the delay: both come from error handlers. */
-function checkRefusal(refusal: unknown): void {
-  checkObject(refusal, 'refusal');
+function checkRefusal(refusal: Refusal): void {
+  checkKeys(refusal, ['action', 'reason', 'delayMillis'], 'refusal');
   const { action, reason = '', delayMillis = 0 } = refusal as Record<string, unknown>;
   checkWord(action, ['retry', 'park', 'skip'], 'refusal.action');
   if (typeof reason !== 'string') throw invalid('refusal.reason', 'is not text', 'text');

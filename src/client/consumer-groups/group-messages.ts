@@ -4,6 +4,8 @@
 import { randomUUID } from 'node:crypto';
 import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupStats, StallReason } from '../../domain/consumer-group.ts';
+import { compareFilters } from '../../domain/query/added-types.ts';
+import type { FilterRelation } from '../../domain/query/added-types.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type {
@@ -17,15 +19,18 @@ import type { Filter as FilterMessage } from '../../wire/gen/graveyar/v1/event_s
 import { filterOf } from '../../wire/filter.ts';
 import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../wire/consumer-group-words.ts';
 import { checkBoolean, checkKeys, checkOptionalWhole, checkText, checkWord, invalid } from '../arguments.ts';
-import { checkStore, filterMessage } from '../read/read-requests.ts';
+import { checkFilter, checkStore, filterMessage } from '../read/read-requests.ts';
 import { timeMessage } from '../read/request-fields.ts';
 import type { FilterInput, ReadTime } from '../read/request-fields.ts';
+import type { StreamsAndTypes } from '../read/search.ts';
 import { checkSource } from '../read/subscription-requests.ts';
 import { webhookMessage } from './webhook-messages.ts';
 import type { Webhook, WebhookSettings } from './webhook-messages.ts';
 
 /** What a consumer group delivers: one stream, or the whole store with an optional filter. */
 export type GroupSource = SourceWith<Filter>;
+
+type SourceInput = SourceWith<FilterInput | StreamsAndTypes>;
 
 type SourceWith<F> =
   | { readonly stream: string }
@@ -36,7 +41,7 @@ type SourceWith<F> =
     };
 
 /** What a consumer group delivers, and where it begins. */
-export type NewGroup = SourceWith<FilterInput> & {
+export type NewGroup = SourceInput & {
   /**
    * Begins after this position (of a stream: revision); `end`: with new events only; a time: with
    * the first event created then or later. Default: the first event.
@@ -87,7 +92,8 @@ export interface ConsumerGroup extends GroupStats {
  * same id, so a retry creates nothing twice.
  */
 export function creationMessage(name: string, group: NewGroup): CreateWebhookRequest & { group: CreateGroupRequest } {
-  checkSource(group, ['after', 'store', 'settings', 'webhook'], 'group');
+  checkKeys(group, ['stream', 'filter', 'includeSystem', 'after', 'store', 'settings', 'webhook'], 'group');
+  checkSource(group);
   checkStore(group.store);
   const source = sourceMessage(group);
   const settings = settingsMessage(group.settings ?? {});
@@ -135,11 +141,12 @@ export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessa
   };
 }
 
-/** Whether both are the same stream or the same filter, in whatever order a query lists things. */
-export function isSameSource(one: SourceWith<FilterInput>, other: SourceWith<FilterInput>): boolean {
-  const textOf = (value: unknown): string =>
-    JSON.stringify(value, (_, member: unknown) => (Array.isArray(member) ? member.map(textOf).sort() : member));
-  return textOf(sourceMessage(one)) === textOf(sourceMessage(other));
+/** Says how the wanted source differs from that of an existing consumer group. */
+export function relationOf(existing: GroupSource, wanted: SourceInput): FilterRelation {
+  if ('stream' in existing || 'stream' in wanted)
+    return Reflect.get(existing, 'stream') === Reflect.get(wanted, 'stream') ? 'same' : 'other';
+  if ((existing.includeSystem ?? false) !== (wanted.includeSystem ?? false)) return 'other';
+  return compareFilters(existing.filter ?? null, wanted.filter ? checkFilter(wanted.filter) : null);
 }
 
 /** Decodes a consumer group. */
@@ -172,7 +179,7 @@ function checkNumber(value: unknown, name: keyof GroupNumbers): number | undefin
   throw invalid(`settings.${name}`, `is ${number}`, `${GROUP_RANGES[name].min} to ${GROUP_RANGES[name].max}`);
 }
 
-function sourceMessage(group: SourceWith<FilterInput>): CreateGroupRequest['source'] {
+function sourceMessage(group: SourceInput): CreateGroupRequest['source'] {
   if ('stream' in group) return { kind: { $case: 'streamId', streamId: checkText(group.stream, 'stream') } };
   const { filter, includeSystem = false } = group;
   return { kind: { $case: 'all', all: { filter: filterMessage(filter), includeSystem } } };

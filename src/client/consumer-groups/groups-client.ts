@@ -1,7 +1,8 @@
 /**
  * Creates, changes and observes consumer groups.
  */
-import { DEFAULT_GROUP_SETTINGS, DEFAULT_WEBHOOK } from '../../domain/consumer-group.ts';
+import { DEFAULT_WEBHOOK } from '../../domain/consumer-group.ts';
+import { declaredSettings } from '../../domain/parked-policy.ts';
 import type { GroupSettings, LastCheckpoint, ParkedFilter, SeekOutcome } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService as SERVICE } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type {
@@ -9,14 +10,14 @@ import type {
   SearchParkedResponse,
   UnparkResponse,
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { checkText } from '../arguments.ts';
+import { callOf, checkText } from '../arguments.ts';
 import type { RpcCaller } from '../connection/caller.ts';
 import type { CallOptions } from '../client-options.ts';
 import { GraveyarError, GroupExistsError, GroupNotFoundError } from '../errors.ts';
 import { timeLeft } from '../connection/time-left.ts';
-import { creationMessage, groupOf, hasDelay, isSameSource, seekMessage, settingsMessage } from './group-messages.ts';
+import { creationMessage, groupOf, hasDelay, relationOf, seekMessage, settingsMessage } from './group-messages.ts';
 import type { ConsumerGroup, GroupSeek, NewGroup } from './group-messages.ts';
-import { parkedEventOf, parkedFilterOf, selectionMessage } from './parked-events.ts';
+import { PARKED_FILTER_KEYS, parkedEventOf, parkedFilterOf, selectionMessage } from './parked-events.ts';
 import type { ParkedCount, ParkedEvent, ParkedSelection } from './parked-events.ts';
 import { webhookMessage } from './webhook-messages.ts';
 import type { QueryWarnings } from '../read/query-warnings.ts';
@@ -54,9 +55,12 @@ export class GroupsClient {
    * @internal
    */
   async importGroup(name: string, group: NewGroup, imported: ImportedGroup, options: CallOptions = {}): Promise<void> {
+    // The server finds the look-aheads of an imported pattern by itself.
+    const filter = 'filter' in group ? group.filter : undefined;
+    const plain = filter ? { ...group, filter: { ...filter, moreLookAheads: undefined } } : group;
     await this.#caller.call(
       SERVICE.createGroup,
-      { ...creationMessage(name, group).group, imported },
+      { ...creationMessage(name, plain).group, imported },
       options,
       'append',
     );
@@ -64,30 +68,35 @@ export class GroupsClient {
 
   /**
    * Creates a consumer group, or gives the existing one these settings, and the defaults for all
-   * others. An existing group keeps its progress, so `after` counts only for a new one. Rejects
-   * with GroupExistsError if the existing group has another source, or would gain or lose a delay.
-   * Without `webhook`, an existing webhook stays. A stopped group stays stopped.
+   * others. An existing group keeps its progress, so `after` counts only for a new one. Its filter
+   * gains the types that it lacks, and stays as it is if only some of its types are named. Rejects
+   * with GroupExistsError for any other change of the source, and to gain or lose a delay.
+   * Its webhook and its parked policy stay unless you name them. A stopped group stays stopped.
    */
   async ensure(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const left = timeLeft(this.#caller.settings.clock, options, 'the set-up of the consumer group');
     const nextCall = (): CallOptions => ({ ...options, ...left() });
     // Invalid arguments are refused whether or not the group exists.
-    creationMessage(name, group);
+    const { source, delayedSource } = creationMessage(name, group).group;
     this.#queries.ofFilter(group);
     const existing = await this.#getOrCreate(name, group, nextCall);
     if (existing === null) return;
-    if (!isSameSource(existing.source, group)) {
+    const relation = relationOf(existing.source, group);
+    if (relation === 'other') {
       const found = `consumer group "${name}" exists with the source ${JSON.stringify(existing.source)}`;
-      throw new GroupExistsError(`${found}, which cannot be changed: use another name, or delete the group`, name);
+      throw new GroupExistsError(`${found}, which can only gain types: use another name, or delete the group`, name);
     }
     if (hasDelay(existing.settings) !== hasDelay(group.settings)) {
       const found = `consumer group "${name}" exists, and cannot ${hasDelay(group.settings) ? 'gain a' : 'lose its'} delay`;
       throw new GroupExistsError(`${found}: use another name, or delete the group`, name);
     }
+    const { kind } = source ?? delayedSource ?? {};
+    if ((relation === 'more' || relation === 'overlapping') && kind?.$case === 'all')
+      await this.#caller.call(SERVICE.addGroupTypes, { name, filter: kind.all.filter }, nextCall(), 'append');
     this.#warnOf(existing.sourceWarning, existing.startWarning);
     const given = (settings: object): object =>
       Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
-    await this.update(name, { ...DEFAULT_GROUP_SETTINGS, ...given(group.settings ?? {}) }, nextCall());
+    await this.update(name, declaredSettings(given(group.settings ?? {}), existing.settings.parkedPolicy), nextCall());
     if (group.webhook === undefined) return;
     await this.setWebhook(name, { ...DEFAULT_WEBHOOK, headers: {}, ...given(group.webhook) }, nextCall());
   }
@@ -194,7 +203,10 @@ export class GroupsClient {
     return (await this.unpark(false, group, selection, options)).replayed;
   }
 
-  /** Discards parked events: they count as handled. Resolves to their number. */
+  /**
+   * Discards parked events: they count as handled. Resolves to their number. To discard all of
+   * them, pass `{ all: true }`.
+   */
   async discard(group: string, selection: ParkedSelection = {}, options: CallOptions = {}): Promise<number> {
     return (await this.unpark(true, group, selection, options)).discarded;
   }
@@ -209,17 +221,12 @@ export class GroupsClient {
     selection: ParkedSelection,
     options: CallOptions,
   ): Promise<UnparkResponse> {
-    const selected = selectionMessage(selection);
-    // The server cannot tell an empty list from a missing one, and would select all.
+    const selected = selectionMessage(selection, discard);
+    // The server cannot tell an empty list from a missing one, which does not narrow the selection.
     if (selection.ids?.length === 0) return { replayed: 0, discarded: 0 };
-    const request = { ...selected, group: checkText(group, 'group'), discard };
+    const request = { ...selected, group: checkText(group, 'group') };
     const isUnsafeToRepeat = discard && (request.filter !== undefined || request.releaseHeld === true);
-    return this.#caller.call(
-      SERVICE.unpark,
-      request,
-      isUnsafeToRepeat ? { ...options, onDoubt: giveUpDiscard } : options,
-      'append',
-    );
+    return this.#caller.call(SERVICE.unpark, request, options, 'append', isUnsafeToRepeat ? giveUpDiscard : undefined);
   }
 
   /**
@@ -246,14 +253,15 @@ export class GroupsClient {
     options: CallOptions & ParkedFilter,
     summary: boolean,
   ): AsyncGenerator<SearchParkedResponse, void, undefined> {
-    const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
+    const call = callOf(options, PARKED_FILTER_KEYS);
+    const left = timeLeft(this.#caller.settings.clock, call, 'the listing');
     const request = { group: checkText(group, 'group'), pageSize: 1000, filter: parkedFilterOf(options), summary };
     let after: number | undefined;
     do {
       const page = await this.#caller.call(
         SERVICE.searchParked,
         { ...request, after },
-        { ...options, ...left() },
+        { ...call, ...left() },
         'append',
       );
       yield page;

@@ -2,6 +2,7 @@
  * Parked events of a consumer group, as the SDK shows them.
  */
 import type { ParkedFilter } from '../../domain/consumer-group.ts';
+import { selectionProblem } from '../../domain/validate/validate-selection.ts';
 import type { ParkedEvent as ParkedMessage, UnparkRequest } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { RecordedEvent as RecordedMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { RequestReader } from '../../wire/request-reader.ts';
@@ -24,8 +25,10 @@ export interface ParkedEvent {
   readonly parkedAt: Date;
 }
 
-/** Which parked events to replay or discard. Default: all. */
+/** Which parked events to replay or discard. If it is empty, a replay takes all events. */
 export interface ParkedSelection extends ParkedFilter {
+  /** Selects all parked events. A discard needs either this or a condition. */
+  readonly all?: boolean;
   /** An empty list selects none. */
   readonly ids?: readonly number[];
   /** Selects the events that were parked before this time. */
@@ -40,7 +43,8 @@ export interface ParkedCount {
   readonly count: number;
 }
 
-const FILTER_KEYS = ['stream', 'type', 'reason'] as const;
+/** The keys of a {@link ParkedFilter}. */
+export const PARKED_FILTER_KEYS = ['stream', 'type', 'reason'] as const;
 
 /** Decodes a parked event. */
 export function parkedEventOf({ event, parkedAt, ...rest }: ParkedMessage): ParkedEvent {
@@ -48,25 +52,32 @@ export function parkedEventOf({ event, parkedAt, ...rest }: ParkedMessage): Park
 }
 
 /** The message of a selection. Throws InvalidArgumentError. */
-export function selectionMessage(selection: ParkedSelection): Omit<UnparkRequest, 'group'> {
-  checkKeys(selection, ['ids', 'before', 'releaseHeld', ...FILTER_KEYS], 'selection');
+export function selectionMessage(selection: ParkedSelection, discard: boolean): Omit<UnparkRequest, 'group'> {
+  checkKeys(selection, ['all', 'ids', 'before', 'releaseHeld', ...PARKED_FILTER_KEYS], 'selection');
   const [unset] = Object.entries(selection).find(([, value]) => value === undefined) ?? [];
   // An undefined variable must not select all events by accident.
   if (unset !== undefined) throw invalid(`selection.${unset}`, 'is undefined', 'a value, or omitting the key');
   const { ids = [], before, releaseHeld = false } = selection;
+  const all = checkBoolean(selection.all ?? false, 'selection.all');
+  const filter = parkedFilterOf(selection);
+  const hasCondition = selection.ids !== undefined || before !== undefined || filter !== undefined;
+  const problem = selectionProblem({ all, hasCondition, discard });
+  if (problem !== null) throw invalid('selection', ...problem);
   return {
     selection: {
       ids: checkList(ids, 'selection.ids', (id, field) => checkWhole(id, field)),
       before: before === undefined ? undefined : timeMessage(before, 'selection.before'),
+      all,
     },
-    filter: parkedFilterOf(selection),
+    filter,
+    discard,
     releaseHeld: checkBoolean(releaseHeld, 'selection.releaseHeld'),
   };
 }
 
 /** The conditions that are given, or undefined without any. Throws InvalidArgumentError. */
 export function parkedFilterOf(filter: ParkedFilter): ParkedFilter | undefined {
-  const given = FILTER_KEYS.filter((key) => filter[key] !== undefined);
+  const given = PARKED_FILTER_KEYS.filter((key) => filter[key] !== undefined);
   return given.length === 0 ? undefined : Object.fromEntries(given.map((key) => [key, checkText(filter[key], key)]));
 }
 

@@ -47,16 +47,18 @@ export interface Webhook {
   readonly hasAccepted?: boolean | undefined;
 }
 
+const NUMBERS = ['overlapMillis', 'batchMax', 'requestsMax'] as const;
+
 /** Settings that are missing are not set. Throws InvalidArgumentError, which quotes no secret. */
 export function webhookMessage(settings: Partial<WebhookSettings>): SettingsMessage {
   if (typeof settings === 'string') throw invalid('webhook', 'is text', 'an object with url and secret');
-  checkKeys(settings, ['url', 'secret', 'headers', 'authority', 'refusals', ...Object.keys(WEBHOOK_RANGES)], 'webhook');
+  checkKeys(settings, ['url', 'secret', 'headers', 'authority', 'refusals', ...NUMBERS], 'webhook');
   const { headers, refusals } = settings;
   const message: SettingsMessage = { headers: undefined, refusals: undefined };
   for (const name of ['url', 'secret', 'authority'] as const) {
     if (settings[name] !== undefined) message[name] = checkSecret(settings[name], `webhook.${name}`);
   }
-  for (const name of ['overlapMillis', 'batchMax', 'requestsMax'] as const) {
+  for (const name of NUMBERS) {
     const { min, max } = WEBHOOK_RANGES[name];
     if (settings[name] !== undefined) message[name] = checkWhole(settings[name], `webhook.${name}`, min, max);
   }

@@ -9,7 +9,7 @@ import { CREDITS_MAX } from '../../domain/consumer-group.ts';
 import { keepProcessAlive } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
-import { withDeadline } from '../../lib/flow/deadline.ts';
+import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
 import type { RpcCaller } from '../connection/caller.ts';
@@ -62,6 +62,11 @@ export interface WorkerMetrics {
   running: number;
 }
 
+/** Names an option of typed views: a check that must pass before the worker joins its group. */
+export const BEFORE_JOINING = Symbol('beforeJoining');
+
+type WorkerOptions = ConsumeOptions & { readonly [BEFORE_JOINING]?: (signal: AbortSignal) => Promise<void> };
+
 const CONCURRENCY = 10;
 
 export class Worker {
@@ -72,7 +77,8 @@ export class Worker {
   readonly finished: Promise<void>;
   readonly metrics: WorkerMetrics = { handled: 0, failed: 0, repeated: 0, running: 0 };
   readonly #handler: Handler;
-  readonly #options: ConsumeOptions;
+  readonly #options: WorkerOptions;
+  readonly #stopped = new AbortController();
   readonly #clock: Clock;
   readonly #traces: Traces;
   readonly #group: string;
@@ -102,15 +108,22 @@ export class Worker {
    * waits for its handlers, so a call from a handler that goes on running resolves after 1 s.
    */
   async stop(): Promise<void> {
+    this.#stopped.abort();
     this.#deliveries?.stop();
     await unlessOwnHandler(this, this.#clock, this.finished);
   }
 
   async #run(caller: RpcCaller, group: string): Promise<void> {
     checkArguments(this.#handler, this.#options);
-    const { signal, concurrency = CONCURRENCY } = this.#options;
+    const { signal, concurrency = CONCURRENCY, name = '', onInterruption } = this.#options;
+    const check = this.#options[BEFORE_JOINING];
+    if (check !== undefined && !(await this.#passes(check))) return;
     // The next events arrive while the first ones are handled.
-    const deliveries = new Deliveries(caller, group, { ...this.#options, window: 2 * concurrency });
+    const deliveries = new Deliveries(caller, group, {
+      name,
+      window: 2 * concurrency,
+      ...(onInterruption !== undefined && { onInterruption }),
+    });
     this.#deliveries = deliveries;
     const release = keepProcessAlive();
     const forget = onAbort(signal, () => deliveries.stop());
@@ -128,6 +141,16 @@ export class Worker {
       release();
     }
     if (this.#failure !== null) throw this.#failure;
+  }
+
+  /** Resolves to false if the worker was stopped meanwhile. */
+  async #passes(check: (signal: AbortSignal) => Promise<void>): Promise<boolean> {
+    const { signal = this.#stopped.signal } = this.#options;
+    const isStopped = (): boolean => signal.aborted || this.#stopped.signal.aborted;
+    await withAnySignal([signal, this.#stopped.signal], check).catch((error: unknown) => {
+      if (!isStopped()) throw error;
+    });
+    return !isStopped();
   }
 
   /** Never rejects. */
@@ -186,7 +209,7 @@ export class Worker {
 
 function checkArguments(handler: Handler, options: ConsumeOptions): void {
   checkFunction(handler, 'handler');
-  checkOptions(options, 'options');
+  checkOptions(options, ['concurrency', 'signal', 'onError', 'handlerMillisMax', 'name', 'onInterruption']);
   const { concurrency = CONCURRENCY } = options;
   checkWhole(concurrency, 'concurrency', 1, CREDITS_MAX / 2);
   checkOptionalWhole(options.handlerMillisMax, 'handlerMillisMax', 1);

@@ -4,10 +4,12 @@
  *
  * - `claim` is `v2:UUID` while an instance of version 2 is active, and `v2:` while none is. Without
  *   a version, it is `UUID` or null.
- * - `store` is the store's identity as JSON, with the fingerprint and the skips as further members.
+ * - `store` is the store's identity as JSON, with the fingerprint, the skips and the failure as
+ *   further members.
  */
 import { randomUUID } from 'node:crypto';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { errorMessage } from '../../lib/error-message.ts';
 import { GraveyarError } from '../errors.ts';
 import type { Checkpoint } from './database.ts';
 import type { ReadModelDefinition, DefinitionFingerprint } from './definition.ts';
@@ -18,7 +20,14 @@ export interface Skips {
   readonly inARow: number;
 }
 
-type StoreText = StoreIdentity & { readonly by?: DefinitionFingerprint; readonly skips?: Skips };
+type StoreText = StoreIdentity & {
+  readonly by?: DefinitionFingerprint;
+  readonly skips?: Skips;
+  readonly failure?: string | undefined;
+};
+
+/** A handler's error may be of any length, and every poll reads the checkpoint. */
+const FAILURE_LENGTH_MAX = 1000;
 
 /** Returns the checkpoint of an empty read model, with no active instance. */
 export function beginning(version: number): Checkpoint {
@@ -52,6 +61,24 @@ export function storeText(
 /** Returns the skips that a checkpoint has counted. */
 export function skipsOf({ store }: Checkpoint): Skips {
   return (JSON.parse(store ?? '{}') as Partial<StoreText>).skips ?? { total: 0, inARow: 0 };
+}
+
+/** Returns the field `store` of an instance that has ended, with its failure if it had one. */
+export function withFailure(store: string | null, failure: string | undefined): string | null {
+  const text = failure?.slice(0, FAILURE_LENGTH_MAX);
+  return store && JSON.stringify({ ...(JSON.parse(store) as StoreText), failure: text } satisfies StoreText);
+}
+
+/** Says why an instance has ended with this error. */
+export function describeFailure(error: unknown, { title }: ReadModelDefinition): string {
+  const isAtEvent = error instanceof GraveyarError && error.code === 'PROJECTION_FAILED';
+  return isAtEvent ? error.message : `${title} has stopped: ${errorMessage(error)}`;
+}
+
+/** Returns why the last instance has stopped, unless another one is active. */
+export function failureOf(saved: Checkpoint): string | undefined {
+  const isFree = saved.claim === freeClaim(versionOf(saved));
+  return isFree ? (JSON.parse(saved.store ?? '{}') as Partial<StoreText>).failure : undefined;
 }
 
 /** Returns the store that the position belongs to; null if that is unknown. */

@@ -109,14 +109,14 @@ export class ReadModelClaim {
 
   /**
    * Lets another instance take over at once. If this fails, the other instance takes over when the
-   * claim expires.
+   * claim expires. `store` returns that field of the last checkpoint.
    */
-  async release(): Promise<void> {
+  async release(store: (saved: Checkpoint) => string | null): Promise<void> {
     if (this.#own === null) return;
     // No later transaction of this instance would make up for a purge that is put off.
     this.#nextPurgeAt = -Infinity;
     const free = (signal: AbortSignal): Promise<void> =>
-      this.commit(() => ({ claim: freeClaim(this.#definition.version) }), signal);
+      this.commit((_, saved) => ({ claim: freeClaim(this.#definition.version), store: store(saved) }), signal);
     await waitFor(free, this.#parts.clock, RELEASE_MILLIS_MAX, undefined, () => LOST).catch(() => undefined);
   }
 

@@ -2,18 +2,21 @@
  * The options of a read model, and their checked form. Makes no calls.
  */
 import { createHash } from 'node:crypto';
+import { streamPrefixOf } from '../../domain/query/filter.ts';
+import type { Filter } from '../../domain/query/filter.ts';
 import { canonicalQuery } from '../../domain/query/query.ts';
 import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import { checkFunction, checkKeys, checkObject, checkText, checkWhole, invalid } from '../arguments.ts';
-import { filterMessage } from '../read/read-requests.ts';
+import { checkFilter, filterMessage } from '../read/read-requests.ts';
 import type { FilterInput } from '../read/request-fields.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
+import type { StreamsAndTypes } from '../read/search.ts';
 import type { DomainEvent, TypedEvent } from '../typed/typed-event.ts';
 import type { ReadModelDatabase } from './database.ts';
 
 /** Events of one stream that were erased or deleted. Both revisions are inclusive. */
-export interface Removal extends Pick<NoticeData, 'kind' | 'streamId'> {
+export interface Removal extends Pick<NoticeData, 'kind' | 'streamId' | 'fields'> {
   readonly fromRevision: number;
   readonly toRevision: number;
   /** The place of the removal itself in the store. For an expiry, it is the checkpoint. */
@@ -34,14 +37,15 @@ export interface ReadModelOptions<E extends DomainEvent, Tx> {
   /**
    * Selects the events. By default, the read model gets all events except those of system streams.
    */
-  readonly filter?: FilterInput;
+  readonly filter?: FilterInput | StreamsAndTypes;
   /** Makes the read model empty, or creates it. Runs before the first event, and for a rebuild. */
   readonly reset: (tx: NoInfer<Tx>) => unknown;
   /** Applies an event. Only what it writes with `tx` takes effect exactly once. */
   readonly handle: (event: TypedEvent<E>, tx: NoInfer<Tx>) => unknown;
   /**
    * Applies an erasure, deletion or truncation, in order with the events. It may name events that
-   * the read model never had, or has removed already. It is called once for each range of an
+   * the read model never had, or has removed already. With `fields`, the events stay, and have lost
+   * only those. It is called once for each range of an
    * erasure, and `eraseStream` causes two calls: `deleted`, then `erased`. With a filter on types
    * or tags, it gets the removals of all streams. If it fails, the read model stops.
    */
@@ -85,7 +89,7 @@ export interface ReadModelDefinition {
   readonly version: number;
   readonly fingerprint: DefinitionFingerprint;
   /** What the read model reads from the store. */
-  readonly source: { readonly filter?: FilterInput; readonly includeRemovals: boolean };
+  readonly source: { readonly filter?: Filter; readonly includeRemovals: boolean };
   readonly database: ReadModelDatabase<unknown>;
   readonly reset: (tx: unknown) => unknown;
   /** Decodes an event or notice, and returns what applies it. Throws UnreadableEventError. */
@@ -111,7 +115,7 @@ const KEYS = [
   'skipsInARowMax',
   'batchSize',
   'takeOverMillis',
-];
+] as const;
 
 /** Checks the options. Throws InvalidArgumentError. */
 export function defineReadModel<E extends DomainEvent, Tx>(
@@ -119,7 +123,8 @@ export function defineReadModel<E extends DomainEvent, Tx>(
   decode: (event: RecordedEvent) => TypedEvent<E>,
 ): ReadModelDefinition {
   checkKeys(options, KEYS, 'options');
-  const { name, version, database, filter, reset, handle, handleRemoval, skip } = options;
+  const filter = (options.filter ?? null) === null ? undefined : checkFilter(options.filter as FilterInput);
+  const { name, version, database, reset, handle, handleRemoval, skip } = options;
   const { batchSize = 500, takeOverMillis = 5_000, skipsInARowMax } = options;
   checkObject(database, 'options.database');
   checkFunction(Reflect.get(database, 'checkpoint'), 'options.database.checkpoint');
@@ -132,11 +137,11 @@ export function defineReadModel<E extends DomainEvent, Tx>(
     database.checkTransaction?.(tx as Tx);
   };
   const applyNotice = async (notice: RecordedEvent, tx: unknown): Promise<void> => {
-    const { kind, streamId, ranges } = notice.json() as NoticeData;
+    const { ranges, ...what } = notice.json() as NoticeData;
     for (const [fromRevision, toRevision] of ranges) {
-      await remove({ kind, streamId, fromRevision, toRevision, position: notice.position }, tx);
+      await remove({ ...what, fromRevision, toRevision, position: notice.position }, tx);
     }
-    if (kind === 'erased') await database.requestPurgeErased?.(tx as Tx);
+    if (what.kind === 'erased') await database.requestPurgeErased?.(tx as Tx);
   };
   return {
     name: checkText(name, 'options.name'),
@@ -174,9 +179,9 @@ function checkExpiry<E extends DomainEvent, Tx>(options: ReadModelOptions<E, Tx>
 }
 
 /** Checkpoints keep the hash of this text, so it must be the same in every release. */
-function filterText(filter: FilterInput | undefined): string {
-  const kind = filterMessage(filter)?.kind;
-  return kind?.$case === 'query' ? canonicalQuery(kind.query) : JSON.stringify(kind ?? null);
+function filterText(filter: Filter | undefined): string {
+  if (filter?.kind === 'query') return canonicalQuery(filter.query) + streamPrefixOf(filter);
+  return JSON.stringify(filterMessage(filter)?.kind ?? null);
 }
 
 function hashOf(text: string): string {

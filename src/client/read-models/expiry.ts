@@ -5,6 +5,7 @@
  * Invariant: a removal names only revisions that the store no longer returns. Each check repeats
  * all removals, so nothing is remembered, and an event that was applied late is removed next time.
  */
+import { streamPrefixOf } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import type { StreamInfo } from '../../wire/gen/graveyar/v1/event_store.ts';
@@ -48,7 +49,7 @@ export class Expiry {
 
   async *#find(store: StoreIdentity | null, signal: AbortSignal): AsyncGenerator<readonly Expired[]> {
     const { title, source } = this.#definition;
-    const prefix = source.filter?.kind === 'stream-prefix' ? source.filter.prefix : '';
+    const prefix = streamPrefixOf(source.filter);
     try {
       let pageToken = '';
       do {

@@ -3,11 +3,12 @@
  * store. After an outage or the loss of the claim, it begins again from the saved checkpoint, so it
  * need not know whether its last commit succeeded.
  */
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { pause } from '../connection/pause.ts';
 import { Batches } from './batches.ts';
-import { skipsOf, storeOf, storeText } from './checkpoint.ts';
+import { describeFailure, skipsOf, storeOf, storeText, withFailure } from './checkpoint.ts';
 import { ReadModelClaim, LOST, Outage } from './claim.ts';
 import type { ReadModelParts } from './claim.ts';
 import type { Checkpoint } from './database.ts';
@@ -22,6 +23,7 @@ export class Instance {
   readonly #claim: ReadModelClaim;
   readonly #batches: Batches;
   readonly #backoff = new Backoff(RETRY_MILLIS);
+  #store: StoreIdentity | null = null;
 
   constructor(parts: ReadModelParts, definition: ReadModelDefinition) {
     this.#parts = parts;
@@ -32,12 +34,19 @@ export class Instance {
 
   /** See `ReadModel.run`. */
   async run(signal: AbortSignal): Promise<void> {
+    let failure: string | undefined;
     try {
       while (!signal.aborted) await this.#attempt(signal);
     } catch (error) {
-      if (!signal.aborted || error !== signal.reason) throw error;
+      if (signal.aborted && error === signal.reason) return;
+      failure = describeFailure(error, this.#definition);
+      throw error;
     } finally {
-      await this.#claim.release();
+      // A read model that fails at its first event has not saved its store yet.
+      const first = failure === undefined ? null : this.#store;
+      await this.#claim.release((saved) =>
+        withFailure(saved.store ?? storeText(first, this.#definition, skipsOf(saved)), failure),
+      );
     }
   }
 
@@ -81,7 +90,8 @@ export class Instance {
     let reached = start.position ?? -1;
     const subscription = this.#parts.client.subscribe(
       { ...source, after: start.position },
-      { signal, store: storeOf(start) },
+      // A checkpoint without a store gets one with the next commit.
+      { signal, store: storeOf(start) ?? 'any' },
     );
     for await (const message of subscription.messages()) {
       if (message.kind === 'confirmed') {
@@ -90,6 +100,7 @@ export class Instance {
         throw new Outage('the server does not report removals: this SDK needs servers of 0.8.0 or later');
       }
       const { store } = subscription;
+      this.#store = store;
       if (message.kind === 'events') {
         await this.#batches.apply(message.events, store, signal);
         reached = message.events.at(-1)?.position ?? reached;

@@ -8,7 +8,7 @@
 import { errorMessage } from '../../lib/error-message.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import { checkBoolean, checkKeys, checkOptions, checkWhole } from '../arguments.ts';
+import { CALL_KEYS, checkBoolean, checkOptions, checkWhole } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { waitFor } from '../connection/pause.ts';
 import { DeadlineExceededError } from '../errors.ts';
@@ -16,13 +16,24 @@ import { unlessOwnHandler } from '../own-handler.ts';
 import type { EventStream } from '../read/event-stream.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
-import { beginning, checkFingerprint, conflict, outdated, skipsOf, storeOf, versionOf } from './checkpoint.ts';
+import {
+  beginning,
+  checkFingerprint,
+  conflict,
+  describeFailure,
+  failureOf,
+  outdated,
+  skipsOf,
+  storeOf,
+  versionOf,
+} from './checkpoint.ts';
 import type { ReadModelParts } from './claim.ts';
 import { describeOutage, isTransient } from './database.ts';
 import type { Checkpoint } from './database.ts';
 import type { ReadModelDefinition } from './definition.ts';
 import { Instance } from './instance.ts';
 import { Waiters } from './waiters.ts';
+import type { Progress } from './waiters.ts';
 
 /** How far a read model is behind the store. All numbers are 0 when it has all its events. */
 export interface ReadModelLag {
@@ -35,6 +46,8 @@ export interface ReadModelLag {
   readonly millis: number;
   /** The number of events that the read model has skipped since it was last built. */
   readonly skipped: number;
+  /** Why the read model has stopped. It is set until an instance runs it again. */
+  readonly failure?: string;
 }
 
 /** Options of {@link ReadModel.run}. */
@@ -67,6 +80,10 @@ export class ReadModel {
    * is empty after a success.
    */
   #lastError = '';
+  /** Why the last run of this object has failed. It counts if no checkpoint could keep it. */
+  #failure: string | undefined;
+  /** While this object runs the read model, it tries a failed event again. */
+  #runs = 0;
 
   constructor(parts: ClientParts, definition: ReadModelDefinition) {
     let warned = '';
@@ -90,21 +107,42 @@ export class ReadModel {
    * await products.run({ signal: stopping.signal });
    */
   async run(options: RunOptions = {}): Promise<void> {
-    checkKeys(options, ['signal', 'untilCaughtUp'], 'options');
-    checkOptions(options, 'options');
+    checkOptions(options, ['signal', 'untilCaughtUp']);
     const stop = options.signal ?? new AbortController().signal;
     const untilCaughtUp = checkBoolean(options.untilCaughtUp ?? false, 'options.untilCaughtUp');
-    const instance = new Instance(this.#parts, this.#definition);
-    if (!untilCaughtUp) return instance.run(stop);
+    this.#runs += 1;
+    try {
+      await (untilCaughtUp ? this.#catchUp(stop) : this.#runInstance(stop));
+    } finally {
+      this.#runs -= 1;
+    }
+  }
+
+  async #catchUp(stop: AbortSignal): Promise<void> {
     const end = (await this.#last(stop))?.position ?? -1;
     const waiters = new Waiters(this.#parts.clock, (wanted, signal) => this.#checkProgress(wanted, signal, true));
     const done = new AbortController();
     const outcomes = await withAnySignal([stop, done.signal], (signal) =>
       Promise.allSettled(
-        [instance.run(signal), waiters.until(end, signal)].map((task) => task.finally(() => done.abort())),
+        [this.#runInstance(signal), waiters.until(end, signal)].map((task) => task.finally(() => done.abort())),
       ),
     );
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  async #runInstance(signal: AbortSignal): Promise<void> {
+    this.#failure = undefined;
+    try {
+      await new Instance(this.#parts, this.#definition).run(signal);
+    } catch (error) {
+      this.#failure = describeFailure(error, this.#definition);
+      throw error;
+    }
+  }
+
+  #failureIn(saved: Checkpoint | null): string | undefined {
+    if (this.#runs > 0) return undefined;
+    return saved === null ? this.#failure : failureOf(saved);
   }
 
   /**
@@ -135,7 +173,8 @@ export class ReadModel {
   /**
    * Resolves when the read model has all its events up to the position, such as that of an append.
    * Rejects with DeadlineExceededError after the client's `deadlineMillis`, or the one given here,
-   * and with StoreChangedError if the read model has events that a restore has lost.
+   * with PROJECTION_FAILED if the read model has stopped before the position, and with
+   * StoreChangedError if it has events that a restore has lost.
    * It also waits for a position that the store has not reached yet.
    * Null, the position of a command that found and caused no events, is always reached.
    * @example
@@ -154,32 +193,35 @@ export class ReadModel {
   lag(options: CallOptions = {}): Promise<ReadModelLag> {
     const { name, version, database } = this.#definition;
     return this.#within(options, 'measuring the lag of', async (signal) => {
-      const saved = this.#trusted(await database.checkpoint(name)) ?? beginning(version);
-      const skipped = skipsOf(saved).total;
+      const found = this.#trusted(await database.checkpoint(name));
+      const saved = found ?? beginning(version);
+      const failure = this.#failureIn(found);
+      const state = { skipped: skipsOf(saved).total, ...(failure !== undefined && { failure }) };
       const [first] = await this.#readNext(saved, signal).toArray();
-      if (first === undefined) return { positions: 0, millis: 0, skipped };
+      if (first === undefined) return { positions: 0, millis: 0, ...state };
       const last = (await this.#last(signal)) ?? first;
       const millis = Math.max(0, Math.round((this.#parts.clock.nowMicros() - first.createdAt) / 1000));
-      return { positions: Math.max(0, last.position - first.position) + 1, millis, skipped };
+      return { positions: Math.max(0, last.position - first.position) + 1, millis, ...state };
     });
   }
 
   /** Checks the read model once for a poll. See `Waiters`. */
-  async #checkProgress(wanted: number, signal: AbortSignal, needsOwnVersion = false): Promise<number> {
+  async #checkProgress(wanted: number, signal: AbortSignal, isRunning = false): Promise<Progress> {
     const { clock } = this.#parts;
     const saved = this.#trusted(await this.#checkpointUnlessAway(signal));
-    if (saved === null) return -1;
-    if (needsOwnVersion) this.#refuseOutdated(saved);
+    const failure = isRunning || this.#lastError !== '' ? undefined : this.#failureIn(saved);
+    if (saved === null) return { lacks: -1, failure };
+    if (isRunning) this.#refuseOutdated(saved);
     const { position, until } = this.#lacking;
-    if ((saved.position ?? -1) < position && position <= wanted && clock.monotonicMillis() < until) return -1;
+    const isBehind = (saved.position ?? -1) < position && position <= wanted && clock.monotonicMillis() < until;
+    if (isBehind && failure === undefined) return { lacks: -1 };
     // The checkpoint moves past events that do not match only from time to time.
     const read = this.#readNext(saved, signal);
     const lacks = (await read.toArray())[0]?.position ?? Infinity;
     this.#lacking = { position: lacks, until: clock.monotonicMillis() + RECHECK_MILLIS };
-    if (lacks !== Infinity) return lacks;
     // An empty store tells no position. Programs pass 0 when they have appended nothing, so that
     // position does not wait.
-    return (read.examinedPosition ?? 0) + 1;
+    return { lacks: lacks === Infinity ? (read.examinedPosition ?? 0) + 1 : lacks, failure };
   }
 
   async #checkpointUnlessAway(signal: AbortSignal): Promise<Checkpoint | null> {
@@ -215,7 +257,7 @@ export class ReadModel {
 
   /** Ends at the deadline or the abort, even while the database does not answer. */
   async #within<T>(options: CallOptions, what: string, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    checkOptions(options, 'options');
+    checkOptions(options, CALL_KEYS);
     const { signal, deadlineMillis = this.#parts.deadlineMillis } = options;
     const subject = `${what} ${this.#definition.title}`;
     const late = (): Error =>

@@ -9,14 +9,20 @@ import type { Clock } from '../../lib/clock.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import { unlessAborted } from '../../lib/flow/deadline.ts';
 import { pause } from '../connection/pause.ts';
+import { GraveyarError } from '../errors.ts';
 
 const POLL_MILLIS = { first: 2, longest: 100 };
 
-/**
- * Returns a position below which the read model has all its events; -1 if that is unknown. `wanted`
- * is the lowest position that a call waits for.
- */
-type ProgressCheck = (wanted: number, signal: AbortSignal) => Promise<number>;
+/** How far a read model is. */
+export interface Progress {
+  /** It has all its events below this position. -1: that is unknown. */
+  readonly lacks: number;
+  /** Why it will get no further. */
+  readonly failure?: string | undefined;
+}
+
+/** `wanted` is the lowest position that a call waits for. */
+type ProgressCheck = (wanted: number, signal: AbortSignal) => Promise<Progress>;
 
 interface Waiter {
   readonly position: number;
@@ -65,8 +71,11 @@ export class Waiters {
       const waiters = [...this.#waiters];
       const wanted = waiters.reduce((lowest, { position }) => Math.min(lowest, position), Infinity);
       try {
-        const lacks = await this.#check(wanted, signal);
-        for (const { position, resolve } of waiters) if (position < lacks) resolve();
+        const { lacks, failure } = await this.#check(wanted, signal);
+        for (const { position, resolve, reject } of waiters) {
+          if (position < lacks) resolve();
+          else if (failure !== undefined) reject(new GraveyarError('PROJECTION_FAILED', failure, false));
+        }
       } catch (error) {
         for (const { reject } of waiters) reject(error as Error);
       }

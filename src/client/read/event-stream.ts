@@ -7,8 +7,10 @@ import type { SearchFindings } from '../../domain/query/search-findings.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { SearchProgress as ProgressMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { checkMillis, checkOptions } from '../arguments.ts';
+import { checkMillis } from '../arguments.ts';
 import type { RpcCaller } from '../connection/caller.ts';
+import { takeTurn } from './own-calls.ts';
+import type { Turn } from './own-calls.ts';
 import { decodeEvents, decodeExamined, decodeProgress, decodeStore } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 import { requestedPause } from '../connection/retries.ts';
@@ -34,6 +36,8 @@ export type ReadRequestBuilder = (progress: ReadProgress) => Uint8Array | null;
 /** How a read asks the server. */
 export interface ReadMethod {
   readonly path: string;
+  /** Throws InvalidArgumentError. */
+  readonly checkOptions: () => void;
   readonly request: ReadRequestBuilder;
   /**
    * Returns the field of a Load that carries the request. Returns null if the read is unlikely to
@@ -95,7 +99,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
 
   async *#read(): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
     const { settings } = this.#caller;
-    checkOptions(this.#limits, 'options');
+    this.#method.checkOptions();
     checkMillis(this.#limits.silenceMillis, 'silenceMillis');
     const time = new ReadTimer(settings, this.#limits);
     const signal = time.isLimited ? time.signal : undefined;
@@ -103,46 +107,70 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     const progress: Received = { last: null, count: 0, next: null, examined: 0, matches: 0 };
     this.#store = null;
     this.#examined = null;
+    let hasWaited = false;
     try {
       for (;;) {
         const request = this.#method.request({ ...progress, store: this.#store });
         if (request === null) return;
+        let turn: Turn | undefined;
         try {
           signal?.throwIfAborted();
           const reader = this.#caller.reader();
           const tag = progress.count === 0 ? this.#method.tag() : null;
-          const loaded = tag === null ? null : await this.#caller.load(reader, { request, tag, signal });
+          const loaded =
+            tag === null ? null : await this.#caller.load(reader, { request, tag, signal, insists: hasWaited });
           if (loaded !== null) {
             time.answered();
             this.#store = decodeStore(loaded);
             if (loaded.length > 0) yield decodeEvents(loaded);
             return;
           }
-          const options = signal === undefined ? {} : { signal };
-          const { examined } = progress;
-          let isFirst = true;
-          for await (const message of this.#caller.stream(this.#method.path, request, options, reader)) {
-            time.answered();
-            backoff.reset();
-            const { events, searched, position } = this.#receive(message, progress, isFirst);
-            isFirst = false;
-            if (events.length > 0) yield events;
-            this.#examined = position;
-            if (searched !== null)
-              await this.#report(progress, { ...searched, examined: examined + searched.examined });
-            time.waitsAgain();
+          turn = await takeTurn(reader, signal);
+          // Whatever kept this read from sharing a call has probably passed, now that calls end.
+          if (turn.hasWaited && !hasWaited) {
+            hasWaited = true;
+            continue;
           }
+          const messages = this.#caller.stream(this.#method.path, request, signal ? { signal } : {}, reader);
+          yield* this.#batchesOf(messages, progress, time, () => {
+            turn?.end();
+            backoff.reset();
+          });
           return;
         } catch (error) {
+          turn?.end();
           const millis = Math.max(requestedPause(error), backoff.next());
           if (this.#isReporting || !this.#caller.mayTryAgain(error) || !time.allowsRetry(error as Error, millis))
             throw error;
           await pause(settings.clock, millis, signal);
+        } finally {
+          turn?.end();
         }
       }
     } finally {
       time.end();
       this.#reportFindings(progress);
+    }
+  }
+
+  /** Yields the events of one call. `answered` is called with each of its messages. */
+  async *#batchesOf(
+    messages: AsyncIterable<Buffer>,
+    progress: Received,
+    time: ReadTimer,
+    answered: () => void,
+  ): AsyncGenerator<readonly RecordedEvent[], void, undefined> {
+    const { examined } = progress;
+    let isFirst = true;
+    for await (const message of messages) {
+      answered();
+      time.answered();
+      const { events, searched, position } = this.#receive(message, progress, isFirst);
+      isFirst = false;
+      if (events.length > 0) yield events;
+      this.#examined = position;
+      if (searched !== null) await this.#report(progress, { ...searched, examined: examined + searched.examined });
+      time.waitsAgain();
     }
   }
 

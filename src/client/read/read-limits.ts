@@ -9,6 +9,7 @@
  */
 import type { CancelTimer } from '../../lib/clock.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
+import { checkMillis } from '../arguments.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
 import { DeadlineExceededError } from '../errors.ts';
 
@@ -21,6 +22,13 @@ export interface ReadLimits extends CallOptions {
    * client's `deadlineMillis` without an answer.
    */
   readonly silenceMillis?: number;
+}
+
+/** Limits a read that is one call with one answer. Throws InvalidArgumentError. */
+export function withinSilence(call: CallOptions, { silenceMillis }: ReadLimits): CallOptions {
+  checkMillis(silenceMillis, 'silenceMillis');
+  if (silenceMillis === undefined) return call;
+  return { ...call, deadlineMillis: Math.min(silenceMillis, call.deadlineMillis ?? Infinity) };
 }
 
 /** Measures the time of one read. Starts to wait when constructed. */

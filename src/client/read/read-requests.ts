@@ -1,10 +1,12 @@
 /**
  * The options of reads, and their request messages. A request can continue an interrupted read.
  */
+import { textFilter } from '../../domain/query/filter.ts';
+import type { Filter } from '../../domain/query/filter.ts';
 import { findingWarnings, skippedWarnings, withoutExamples } from '../../domain/query/search-findings.ts';
 import type { SearchFindings } from '../../domain/query/search-findings.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { queryMessage } from '../../wire/filter.ts';
+import { messageOfFilter } from '../../wire/filter.ts';
 import { LIST } from '../../wire/lists/requests.ts';
 import {
   Direction,
@@ -18,23 +20,25 @@ import type {
 } from '../../wire/gen/graveyar/v1/event_store.ts';
 import {
   asNumber,
+  CALL_KEYS,
   checkBoolean,
   checkFunction,
+  checkKeys,
   checkObject,
   checkOptionalWhole,
+  checkOptions,
   checkText,
   checkWhole,
   checkWord,
-  invalid,
 } from '../arguments.ts';
 import type { ReadMethod, ReadProgress, ReadRequestBuilder } from './event-stream.ts';
 import type { ReadLimits } from './read-limits.ts';
 import { checkQuery, checkTime, timeMessage } from './request-fields.ts';
 import type { FilterInput, ReadTime } from './request-fields.ts';
-import { conditionMessages } from './search.ts';
-import type { Search, SearchProgress } from './search.ts';
+import { conditionMessages, queryOf } from './search.ts';
+import type { Search, SearchProgress, StreamsAndTypes } from './search.ts';
 
-/** What a read or subscription can select. Consumer groups and read models take only a `Filter`. */
+/** What a read or subscription can select. See {@link checkFilter} for other readers. */
 export type ReadFilter = FilterInput | Search;
 
 /**
@@ -95,10 +99,26 @@ export interface ReadAllOptions extends ReadOptions {
   readonly reportPosition?: boolean;
 }
 
+const READ_KEYS = ['from', 'direction', 'limit', 'consistency', 'store', 'silenceMillis', ...CALL_KEYS] as const;
+const READ_ALL_KEYS = [
+  'filter',
+  'includeSystem',
+  'includeRemovals',
+  'reportPosition',
+  'onProgress',
+  'onWarning',
+  ...READ_KEYS,
+] as const;
+
 /** A read of one stream. */
 export function streamRead(streamId: string, options: ReadStreamOptions): ReadMethod {
   const { path } = EventStoreService.readStream;
-  return { path, request: readStreamRequests(streamId, options), tag: () => LIST.request };
+  return {
+    path,
+    checkOptions: () => checkOptions(options, READ_KEYS),
+    request: readStreamRequests(streamId, options),
+    tag: () => LIST.request,
+  };
 }
 
 /** Names an option of `readAll` that only exports use. It replaces `onWarning`. */
@@ -115,6 +135,7 @@ export function allRead(options: AllReadOptions, warn?: ReadAllOptions['onWarnin
   const onProgress = (progress: SearchProgress): unknown => options.onProgress?.(progress);
   return {
     path: EventStoreService.readAll.path,
+    checkOptions: () => checkOptions(options, READ_ALL_KEYS),
     request: readAllRequests(options),
     tag,
     onProgress,
@@ -151,9 +172,6 @@ function isOftenShort(options: AllReadOptions): boolean {
 function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequestBuilder {
   return (progress) => {
     checkReadOptions(options);
-    // Programs may pass the other kinds of filter here, which are ignored.
-    if ((options as ReadAllOptions).filter?.kind === 'search')
-      throw invalid('filter', 'is not an option of readStream', 'readAll, with the stream in filter.stream');
     const first = asNumber(options.from ?? undefined);
     checkFrom(first, options);
     const limit = remaining(options, progress);
@@ -252,29 +270,34 @@ function fromMessage(from: number | ReadTime | undefined): ReadAllRequest['from'
 const FILTER_KINDS = ['stream-prefix', 'type-prefix', 'type-regex', 'stream-regex', 'query'] as const;
 
 /**
- * Converts a filter to its message. Throws InvalidArgumentError: an unknown filter must not match
- * everything. Only a read may pass `takesFields`.
+ * Validates a filter that a consumer group or a read model can have. A search counts if it names
+ * only a stream prefix, types and tags. Throws InvalidArgumentError: an unknown filter must not
+ * match everything. Only a read may pass `takesFields`.
  */
-export function filterMessage(filter: FilterInput | null | undefined, takesFields = false): FilterMessage | undefined {
-  if (filter === undefined || filter === null) return undefined;
+export function checkFilter(filter: ReadFilter, takesFields = false): Filter {
   checkObject(filter, 'filter');
-  switch (checkWord(filter.kind, FILTER_KINDS, 'filter.kind')) {
-    case 'stream-prefix':
-      return { kind: { $case: 'streamPrefix', streamPrefix: textOf(filter, 'prefix') } };
-    case 'type-prefix':
-      return { kind: { $case: 'typePrefix', typePrefix: textOf(filter, 'prefix') } };
-    case 'type-regex':
-      return { kind: { $case: 'typeRegex', typeRegex: textOf(filter, 'pattern') } };
-    case 'stream-regex':
-      return { kind: { $case: 'streamRegex', streamRegex: textOf(filter, 'pattern') } };
-    case 'query': {
-      const query = checkQuery((filter as { query?: unknown }).query, 'filter.query', takesFields);
-      return { kind: { $case: 'query', query: queryMessage(query) } };
-    }
+  if (filter.kind === 'search') {
+    checkKeys(filter as StreamsAndTypes, ['kind', 'streamPrefix', 'types', 'tags', 'query'], 'filter');
+    const [query, streamPrefix] = [queryOf(filter), filter.streamPrefix];
+    if (query !== undefined) return checkFilter({ kind: 'query', query, streamPrefix }, takesFields);
+    return { kind: 'stream-prefix', prefix: checkText(streamPrefix, 'filter.streamPrefix') };
   }
+  checkWord(filter.kind, FILTER_KINDS, 'filter.kind');
+  if (filter.kind === 'stream-prefix' || filter.kind === 'type-prefix')
+    return textFilter(filter.kind, prefixOf(filter));
+  if (filter.kind !== 'query') return textFilter(filter.kind, patternOf(filter));
+  checkKeys(filter, ['kind', 'query', 'streamPrefix'], 'filter');
+  const checked = { kind: 'query', query: checkQuery(filter.query, 'filter.query', takesFields) } as const;
+  if (filter.streamPrefix === undefined) return checked;
+  return { ...checked, streamPrefix: checkText(filter.streamPrefix, 'filter.streamPrefix') };
 }
 
-/** Like {@link filterMessage}, but accepts a search too. */
+/** Converts a filter to its message. Throws like {@link checkFilter}. */
+export function filterMessage(filter: ReadFilter | null | undefined, takesFields = false): FilterMessage | undefined {
+  return filter === undefined || filter === null ? undefined : messageOfFilter(checkFilter(filter, takesFields));
+}
+
+/** Like {@link filterMessage}, but accepts every search. */
 export function readFilterMessage(
   filter: ReadFilter | null | undefined,
   takesFields = false,
@@ -283,8 +306,14 @@ export function readFilterMessage(
   return { kind: { $case: 'search', search: { conditions: conditionMessages(filter) } } };
 }
 
-function textOf(filter: object, key: 'prefix' | 'pattern'): string {
-  return checkText((filter as Partial<Record<typeof key, unknown>>)[key], `filter.${key}`);
+function prefixOf(filter: Extract<FilterInput, { prefix: string }>): string {
+  checkKeys(filter, ['kind', 'prefix'], 'filter');
+  return checkText(filter.prefix, 'filter.prefix');
+}
+
+function patternOf(filter: Extract<FilterInput, { pattern: string }>): string {
+  checkKeys(filter, ['kind', 'pattern'], 'filter');
+  return checkText(filter.pattern, 'filter.pattern');
 }
 
 /** Converts a consistency to its message. Throws InvalidArgumentError. */
@@ -298,7 +327,7 @@ export function consistencyMessage(consistency: Consistency | undefined): Consis
       return { kind: { $case: 'local', local: {} } };
     default: {
       if (typeof consistency !== 'object') checkWord(consistency, ['linearizable', 'local'], 'consistency');
-      checkObject(consistency, 'consistency');
+      checkKeys(consistency, ['atLeastPosition'], 'consistency');
       if (consistency.atLeastPosition === null) return undefined;
       const atLeastPosition = checkWhole(asNumber(consistency.atLeastPosition), 'consistency.atLeastPosition');
       return { kind: { $case: 'atLeastPosition', atLeastPosition } };

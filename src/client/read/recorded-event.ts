@@ -4,9 +4,14 @@
  */
 import { isUtf8 } from 'node:buffer';
 import type { RecordedEvent as RecordedEventFields, SourcePosition } from '../../domain/event.ts';
+import type { ErasedFields } from '../../domain/removal/erased-fields.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import * as fields from '../../lib/protobuf/event-fields.ts';
-import { SearchProgress, StoreIdentity as StoreMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
+import {
+  ErasedFields as FieldsMessage,
+  SearchProgress,
+  StoreIdentity as StoreMessage,
+} from '../../wire/gen/graveyar/v1/event_store.ts';
 import { RequestReader, skip } from '../../wire/request-reader.ts';
 import { decodeSourcePosition } from '../../wire/source-position.ts';
 
@@ -40,6 +45,8 @@ export class RecordedEvent implements RecordedEventFields {
    * none.
    */
   declare sourcePosition?: SourcePosition;
+  /** Only an event that has lost some fields has this. Each of these values is now null. */
+  declare erasedFields?: ErasedFields;
 
   /** When the event was appended, to the millisecond. */
   get created(): Date {
@@ -74,7 +81,9 @@ export class RecordedEvent implements RecordedEventFields {
     const { id, type, contentType, tags, streamId, revision, position, createdAt, created, erased } = this;
     const data = readable(this.data, contentType !== 'text/plain');
     const metadata = readable(this.metadata, true);
-    return { id, type, data, contentType, metadata, tags, streamId, revision, position, createdAt, created, erased };
+    const place = { streamId, revision, position, createdAt, created };
+    const lost = this.erasedFields && { erasedFields: this.erasedFields };
+    return { id, type, data, contentType, metadata, tags, ...place, erased, ...lost };
   }
 
   #parse(bytes: Uint8Array, what: string): unknown {
@@ -163,6 +172,7 @@ export function readEvent(reader: RequestReader, end: number): RecordedEvent {
     else if (tag === fields.CREATED_AT) event.createdAt = reader.safeInteger();
     else if (tag === fields.ERASED) event.erased = reader.bool();
     else if (tag === fields.SOURCE_POSITION) event.sourcePosition = decodeSourcePosition(reader, reader.nestedEnd(end));
+    else if (tag === fields.ERASED_FIELDS) event.erasedFields = FieldsMessage.decode(reader, reader.uint32());
     // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
     else reader.skip(tag & 7, tag >>> 3);
   }

@@ -2,15 +2,14 @@
  * Checks and converts times, queries and values of fields, which many requests contain.
  */
 import { isDate } from 'node:util/types';
-import type { Filter } from '../../domain/query/filter.ts';
 import { FIELD_SOURCES, FIELDS_REFUSED, namesFields, namesTerms } from '../../domain/query/query.ts';
 import type { Query, QueryField, QueryItem } from '../../domain/query/query.ts';
 import {
   asArray,
+  checkBoolean,
   checkKeys,
   checkList,
   checkObject,
-  checkSpelling,
   checkText,
   checkWhole,
   invalid,
@@ -37,11 +36,21 @@ export interface QueryInput {
     readonly data?: MetadataMatch | readonly MetadataMatch[] | undefined;
     /** The metadata has this value, or all of these. */
     readonly metadata?: MetadataMatch | readonly MetadataMatch[] | undefined;
+    /**
+     * A condition is refused if an appended event of the item's type has the value of a field, but
+     * none of its keys. Set this if that is no mistake. It does not change what the item matches.
+     */
+    readonly allowOtherKey?: boolean | undefined;
   })[];
 }
 
-/** A filter whose query may be a {@link QueryInput}. */
-export type FilterInput = Filter | { readonly kind: 'query'; readonly query: QueryInput };
+/** A `Filter` whose query may be a {@link QueryInput}, without the keys that only a server sets. */
+export type FilterInput =
+  | { readonly kind: 'stream-prefix'; readonly prefix: string }
+  | { readonly kind: 'type-prefix'; readonly prefix: string }
+  | { readonly kind: 'stream-regex'; readonly pattern: string }
+  | { readonly kind: 'type-regex'; readonly pattern: string }
+  | { readonly kind: 'query'; readonly query: QueryInput; readonly streamPrefix?: string | undefined };
 
 /** Validates a time. Throws InvalidArgumentError. */
 export function checkTime(time: ReadTime, field: string): void {
@@ -67,24 +76,28 @@ export function timeMessage(time: ReadTime, field: string): { seconds: number; n
  * for fields unless `takesFields` is set.
  */
 export function checkQuery(query: unknown, field: string, takesFields = true): Query {
-  checkObject(query, field);
-  const { items } = query as { items?: unknown };
-  return { items: checkList(items, `${field}.items`, (item, path) => checkItem(item, path, takesFields)) };
+  checkKeys(query as QueryInput, ['items'], field);
+  const check = (item: unknown, path: string): QueryItem => checkItem(item as ItemInput, path, takesFields);
+  return { items: checkList((query as QueryInput).items, `${field}.items`, check) };
 }
 
-function checkItem(given: unknown, path: string, takesFields: boolean): QueryItem {
-  checkSpelling(given, { types: /type/iu, tags: /tag/iu }, path);
-  const fields = given as Record<string, unknown>;
-  const { types = [], tags = [] } = fields;
+type ItemInput = QueryInput['items'][number];
+
+const ITEM_KEYS = ['types', 'tags', ...FIELD_SOURCES, 'allowOtherKey'] as const;
+
+function checkItem(given: ItemInput, path: string, takesFields: boolean): QueryItem {
+  checkKeys(given, ITEM_KEYS, path);
+  const { types = [], tags = [] } = given;
   let item: QueryItem = {
     types: checkList(asArray(types), `${path}.types`, checkText),
     tags: checkList(asArray(tags), `${path}.tags`, checkText),
   };
   for (const source of FIELD_SOURCES) {
-    // Applications had keys with these names before queries had fields.
-    const value = asArray(fields[source]);
-    if (hasField(value)) item = { ...item, [source]: oneOrMore(value, `${path}.${source}`, checkField) };
+    const value = asArray(given[source]);
+    const isEmpty = value === undefined || (Array.isArray(value) && value.length === 0);
+    if (!isEmpty) item = { ...item, [source]: oneOrMore(value, `${path}.${source}`, checkField) };
   }
+  if (checkBoolean(given.allowOtherKey ?? false, `${path}.allowOtherKey`)) item = { ...item, allowOtherKey: true };
   if (namesFields(item) && !takesFields) throw invalid(path, FIELDS_REFUSED, 'types and tags');
   // So if a server says this of an item, it does not know fields.
   if (!namesFields(item) && !namesTerms(item))
@@ -92,18 +105,9 @@ function checkItem(given: unknown, path: string, takesFields: boolean): QueryIte
   return item;
 }
 
-/** Whether the value, or an item of this array, has the form of a field. It need not be valid. */
-export function hasField(value: unknown): boolean {
-  return ([value].flat() as (Record<string, unknown> | null | undefined)[]).some(
-    (one) =>
-      one?.['key'] !== undefined &&
-      Object.entries(one).every(([name, given]) => name === 'key' || name === 'value' || given === undefined),
-  );
-}
-
 /** Converts a {@link MetadataMatch}. Throws InvalidArgumentError. */
 export function checkField(match: unknown, field: string): QueryField {
-  checkKeys(match, ['key', 'value'], field);
+  checkKeys(match as MetadataMatch, ['key', 'value'], field);
   const { key, value } = match as MetadataMatch;
   return { key: oneOrMore(key, `${field}.key`, checkText), value: valueText(value, `${field}.value`) };
 }

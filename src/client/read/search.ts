@@ -105,9 +105,12 @@ const CONDITIONS: Readonly<
   text: (value, field) => oneOrMore(value, field, checkText).map((text) => ({ $case: 'text', text })),
 };
 
+/** A search that consumer groups and read models take too. */
+export type StreamsAndTypes = Pick<Search, 'kind' | 'streamPrefix' | 'types' | 'tags' | 'query'>;
+
 /** Converts a search to its conditions. Throws InvalidArgumentError. */
 export function conditionMessages(search: Search): SearchCondition[] {
-  checkKeys(search, ['kind', 'types', 'tags', ...Object.keys(CONDITIONS)], 'filter');
+  checkKeys(search, ['kind', 'types', 'tags', ...(Object.keys(CONDITIONS) as (keyof typeof CONDITIONS)[])], 'filter');
   return Object.entries(CONDITIONS)
     .flatMap(([key, convert]) => {
       const value = key === 'query' ? queryOf(search) : search[key as keyof Search];
@@ -130,16 +133,14 @@ export function searchWarning({ data, metadata, where }: Search): string | undef
  */
 export function suggestIndex(error: unknown, query: () => Query): unknown {
   if (!(error instanceof DeadlineExceededError) || /\bindex\b/u.test(error.message)) return error;
-  const field = query()
-    .items.flatMap(fieldsOf)
-    .find(({ key }) => key.length === 1);
-  const [key] = field?.key ?? [];
-  if (field !== undefined && key !== undefined)
-    error.message += `. If the field has no index, an administrator can run: ${createIndexCommand(field.source, key)}`;
+  const [field] = query().items.flatMap(fieldsOf);
+  if (field !== undefined)
+    error.message += `. If the field has no index, an administrator can run: ${createIndexCommand(field.source, field.key)}`;
   return error;
 }
 
-function queryOf({ query, types, tags }: Search): QueryInput | undefined {
+/** Returns the query of a search, in whichever form it is given. Throws InvalidArgumentError. */
+export function queryOf({ query, types, tags }: Search): QueryInput | undefined {
   if (types === undefined && tags === undefined) return query;
   if (query !== undefined) throw invalid('filter.query', 'is set together with types or tags', 'one of them');
   const listOf = (value: unknown, field: string): string[] =>
@@ -154,7 +155,7 @@ export function metadataMessage(match: unknown, field: string): MetadataValue {
 }
 
 function whereMessage(condition: unknown, field: string): Kind {
-  checkKeys(condition, ['data', 'metadata', 'op', 'value', 'not'], field);
+  checkKeys(condition as FieldCondition, ['data', 'metadata', 'op', 'value', 'not'], field);
   const { data, metadata, op, value, not = false } = condition as Record<string, unknown>;
   if ((data === undefined) === (metadata === undefined)) throw invalid(field, 'needs one key', 'data or metadata');
   const textOf = (one: unknown, path: string): string =>

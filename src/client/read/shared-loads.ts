@@ -35,6 +35,8 @@ export interface LoadAttempt {
   /** The field of a Load that carries the request. */
   readonly tag: number;
   readonly signal: AbortSignal | undefined;
+  /** Whether to share even if the last shared call got no greeting. The server was perhaps slow. */
+  readonly insists: boolean;
 }
 
 export class SharedLoads {
@@ -45,8 +47,8 @@ export class SharedLoads {
   }
 
   /** Returns whether a read that begins now should {@link load}. */
-  isShared(client: Client, { request }: LoadAttempt): boolean {
-    return this.#multiplexerOf(client).admits(request);
+  isShared(client: Client, { request, insists }: LoadAttempt): boolean {
+    return this.#multiplexerOf(client).admits(request, insists);
   }
 
   /** Rejects with an error like that of the read's own call. */

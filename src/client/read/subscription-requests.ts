@@ -4,11 +4,22 @@
 import { RequestReader } from '../../wire/request-reader.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { SubscribeRequest, SubscribeResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { checkBoolean, checkKeys, checkOptionalWhole, checkSpelling, checkText, invalid } from '../arguments.ts';
-import { readFilterMessage, removalsField } from './read-requests.ts';
+import { asNumber, checkBoolean, checkKeys, checkObject, checkText, checkWhole, invalid } from '../arguments.ts';
+import { checkStore, readFilterMessage, removalsField } from './read-requests.ts';
 import type { ReadFilter } from './read-requests.ts';
 import { readEvents } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
+
+/** How far a subscription has come. It is plain JSON. Save it whole, and pass it as `after`. */
+export type SubscriptionCheckpoint =
+  | { readonly position: number; readonly store: StoreIdentity }
+  | { readonly revision: number; readonly store: StoreIdentity };
+
+/**
+ * Starts after a checkpoint; `end`: with new events only. A bare position, or revision of a stream,
+ * needs the option `store`. Default: the first event.
+ */
+type After = SubscriptionCheckpoint | number | 'end' | null | undefined;
 
 /**
  * What to subscribe to: one stream, which need not exist yet, or the whole store with an optional
@@ -17,10 +28,7 @@ import type { RecordedEvent } from './recorded-event.ts';
 export type SubscriptionTarget =
   | {
       readonly stream: string;
-      /**
-       * Starts after this revision; `end`: with new events only. Default: the stream's first event.
-       */
-      readonly after?: number | 'end' | null | undefined;
+      readonly after?: After;
     }
   | {
       readonly filter?: ReadFilter;
@@ -31,17 +39,13 @@ export type SubscriptionTarget =
        * the id of the affected stream and an empty `id`. Ignore its revision.
        */
       readonly includeRemovals?: boolean;
-      /**
-       * Starts after this position; `end`: with new events only. Default: the store's first event.
-       */
-      readonly after?: number | 'end' | null | undefined;
+      readonly after?: After;
     };
 
 /**
  * One message of a subscription. `position`: the last position that the server examined; null when
  * there was none. `store`: the store that positions belong to, or null when the server does not
- * send it. Save it with each position that must survive a restart, and pass both to the next
- * subscription.
+ * send it.
  */
 export type SubscriptionMessage =
   /** The subscription is established. Repeated each time it resumes. */
@@ -68,38 +72,46 @@ export type SubscriptionMessage =
    */
   | { readonly kind: 'checkpoint'; readonly position: number; readonly store: StoreIdentity | null };
 
-const TARGET_KEYS = {
-  stream: /stream/iu,
-  filter: /filter|prefix|regex|pattern|query|type|tag/iu,
-  includeSystem: /system/iu,
-  after: /after|from|start|since|position|revision|checkpoint/iu,
-};
+/** The store that a start belongs to. Null: the start needs none. */
+export type Origin = StoreIdentity | 'any' | null;
 
 /**
- * Encodes a SubscribeRequest. `store`: the store that the start position belongs to; null for any.
- * Throws InvalidArgumentError.
+ * Validates a target, and splits a checkpoint into its number and its store. A number without a
+ * store is refused on every server, so that a program fails at once, and not after a restore.
  */
-export function encodeSubscribe(target: SubscriptionTarget, store: StoreIdentity | null): Uint8Array {
-  checkSpelling(target, TARGET_KEYS, 'target');
-  checkSelection(target);
+export function checkStart(target: SubscriptionTarget, given: Origin): { target: SubscriptionTarget; store: Origin } {
+  checkKeys(target, ['stream', 'filter', 'includeSystem', 'includeRemovals', 'after'], 'target');
+  checkSource(target);
+  const store = given === 'any' ? given : (checkStore(given) ?? null);
+  const { after } = target;
   // Null is the position that `caught-up` reports for an empty store.
-  if (target.after !== 'end') checkOptionalWhole(target.after ?? undefined, 'after');
-  return SubscribeRequest.encode({ target: targetMessage(target), store: store ?? undefined }).finish();
+  if (after === undefined || after === null || after === 'end') return { target, store };
+  if (typeof after !== 'object') {
+    checkWhole(after, 'after');
+    if (store !== null) return { target, store };
+    const rule = "the store in which after was recorded, or 'any'; or pass a subscription's checkpoint as after";
+    throw invalid('store', 'is missing, so the subscription could skip events after a restore', rule);
+  }
+  if (store !== null) throw invalid('store', 'is set together with a checkpoint', 'one of them');
+  checkKeys(after, ['position', 'revision', 'store'], 'after');
+  checkObject(after.store, 'after.store');
+  const key = 'stream' in target ? 'revision' : 'position';
+  const place = checkWhole(asNumber<unknown>(Reflect.get(after, key)), `after.${key}`);
+  return { target: { ...target, after: place }, store: checkStore(after.store) ?? null };
 }
 
-/**
- * Validates which events a consumer group selects. `others` are the extra keys
- * that the object may have. Throws InvalidArgumentError.
- */
-export function checkSource(source: object, others: readonly string[], field: string): void {
-  checkKeys(source, ['stream', 'filter', 'includeSystem', ...others], field);
-  checkSelection(source);
+/** Encodes what {@link checkStart} has returned. Throws InvalidArgumentError. */
+export function encodeSubscribe(target: SubscriptionTarget, store: Origin): Uint8Array {
+  const origin = store === 'any' ? { store: undefined, anyStore: true } : { store: store ?? undefined };
+  return SubscribeRequest.encode({ target: targetMessage(target), ...origin }).finish();
 }
 
-function checkSelection(source: object): void {
+/** Validates what a subscription or a consumer group selects. Throws InvalidArgumentError. */
+export function checkSource(source: object): void {
   if ('includeSystem' in source) checkBoolean(source.includeSystem ?? false, 'includeSystem');
-  if ('stream' in source && 'filter' in source && source.filter !== undefined && source.filter !== null) {
-    throw invalid('filter', 'is set together with stream', 'one of them');
+  if (!('stream' in source)) return;
+  for (const key of ['filter', 'includeSystem', 'includeRemovals']) {
+    if ((Reflect.get(source, key) ?? false) !== false) throw invalid(key, 'is set together with stream', 'one of them');
   }
 }
 

@@ -8,15 +8,19 @@
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { backoffMillis } from '../../lib/flow/backoff.ts';
 import { randomFraction } from '../../lib/random.ts';
-import { checkObject, checkOptions } from '../arguments.ts';
+import { checkOptions } from '../arguments.ts';
 import type { RpcCaller } from '../connection/caller.ts';
 import { OverloadedError } from '../errors.ts';
 import { pause } from '../connection/pause.ts';
-import { checkStore } from './read-requests.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 import { requestedPause } from '../connection/retries.ts';
-import { decodeSubscriptionMessage, encodeSubscribe } from './subscription-requests.ts';
-import type { SubscriptionMessage, SubscriptionTarget } from './subscription-requests.ts';
+import { checkStart, decodeSubscriptionMessage, encodeSubscribe } from './subscription-requests.ts';
+import type {
+  Origin,
+  SubscriptionCheckpoint,
+  SubscriptionMessage,
+  SubscriptionTarget,
+} from './subscription-requests.ts';
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 
 /**
@@ -32,11 +36,11 @@ export interface SubscribeOptions {
   /** Aborting it ends the subscription: the iteration rejects with the signal's reason. */
   readonly signal?: AbortSignal;
   /**
-   * The store in which `after` was recorded. With another store, the subscription ends with
-   * StoreChangedError, unless that was restored or forked from it behind `after`. By default, any
-   * store is accepted.
+   * The store in which a number in `after` was recorded. With another store, the subscription ends
+   * with StoreChangedError, unless that was restored or forked from it behind `after`. With `any`,
+   * the subscription can skip events after a restore.
    */
-  readonly store?: StoreIdentity | null | undefined;
+  readonly store?: StoreIdentity | 'any' | null | undefined;
 }
 
 /** Finds the revision of a stream's last event at or before a position; null when there is none. */
@@ -57,7 +61,9 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
    * The store that confirmed the subscription last; null before it is known. It resumes only there,
    * or in a descendant that has all that the consumer received.
    */
-  #store: StoreIdentity | null;
+  #store: Origin;
+  /** The position or revision up to which the consumer has got all events. */
+  #reached: number | null = null;
   /** The position in the last message that had one; undefined before the first. */
   #position: number | null | undefined = undefined;
 
@@ -77,19 +83,27 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
     this.#store = (options as SubscribeOptions | null)?.store ?? null;
   }
 
-  /**
-   * The store that the events belong to; null before the first answer. Save it with each position
-   * that must survive a restart.
-   */
+  /** The store that the events belong to; null before the first answer. */
   get store(): StoreIdentity | null {
-    return this.#store;
+    return this.#store === 'any' ? null : this.#store;
+  }
+
+  /**
+   * Covers the event or the message that the loop has now, so save it after you have handled that.
+   * It is null while the subscription knows no place.
+   */
+  checkpoint(): SubscriptionCheckpoint | null {
+    const { store } = this;
+    if (store === null || this.#reached === null) return null;
+    return 'stream' in this.#target ? { revision: this.#reached, store } : { position: this.#reached, store };
   }
 
   /** Yields events only. */
   async *[Symbol.asyncIterator](): AsyncGenerator<RecordedEvent, void, undefined> {
-    for await (const message of this.messages()) {
+    for await (const message of this.#follow(false)) {
       if (message.kind !== 'events') continue;
       for (const event of message.events) {
+        this.#reached = this.#placeOf(event);
         const end = this.#caller.settings.traces.startIteration(event);
         try {
           yield event;
@@ -101,12 +115,17 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
   }
 
   /** Yields every message of the subscription. */
-  async *messages(): AsyncGenerator<SubscriptionMessage, void, undefined> {
-    checkOptions(this.#options, 'options');
+  messages(): AsyncGenerator<SubscriptionMessage, void, undefined> {
+    return this.#follow(true);
+  }
+
+  /** `isWhole` says that the consumer gets all events of a message at once. */
+  async *#follow(isWhole: boolean): AsyncGenerator<SubscriptionMessage, void, undefined> {
+    checkOptions(this.#options, ['signal', 'store']);
     const { signal } = this.#options;
     const options = signal === undefined ? {} : { signal };
-    checkObject(this.#target, 'target');
-    checkStore(this.#store ?? undefined);
+    ({ target: this.#target, store: this.#store } = checkStart(this.#target, this.#store));
+    this.#reached = this.#after;
     const { clock, backoff: usual } = this.#caller.settings;
     const overloaded = { ...usual, longest: usual.longest * OVERLOADED_FACTOR };
     for (let failures = 1; ; failures++) {
@@ -118,8 +137,9 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
           const message = decodeSubscriptionMessage(bytes);
           if (message === null) continue;
           if (message.kind === 'confirmed') this.#store = message.store ?? this.#store;
-          yield message;
           this.#advance(message);
+          if (isWhole || message.kind !== 'events') this.#reached = this.#after;
+          yield message;
           // An overloaded server may confirm a subscription and then fail it.
           if (message.kind !== 'confirmed') failures = 1;
         }
@@ -135,6 +155,14 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
     }
   }
 
+  get #after(): number | null {
+    return typeof this.#target.after === 'number' ? this.#target.after : null;
+  }
+
+  #placeOf({ revision, position }: RecordedEvent): number {
+    return 'stream' in this.#target ? revision : position;
+  }
+
   #advance(message: SubscriptionMessage): void {
     if (message.kind === 'confirmed') {
       const { nextPosition } = message;
@@ -144,7 +172,7 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
     if (message.kind === 'events') {
       const last = message.events.at(-1);
       if (last === undefined) return;
-      this.#target = { ...this.#target, after: 'stream' in this.#target ? last.revision : last.position };
+      this.#target = { ...this.#target, after: this.#placeOf(last) };
       return;
     }
     this.#position = message.position;

@@ -1,15 +1,21 @@
 /**
- * Converts between an application's events and stored ones: JSON, schemas and the upcast. Makes no
- * calls.
+ * Converts between an application's events and stored ones: JSON, schemas, former names and the
+ * upcast. Makes no calls.
  *
  * Invariant: a decoded event shares no memory with the message that contained it.
  */
 import { isUint8Array } from 'node:util/types';
+import type { Query } from '../../domain/query/query.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { checkFunction, checkKeys, checkObject, checkText, invalid } from '../arguments.ts';
 import type { NewEvent } from '../new-event.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
+import { checkErasedAs, substitute } from './erased-as.ts';
 import { checkJson } from './exact-value.ts';
+import { FormerNameTable } from './former-names.ts';
+import { isObject } from './json-members.ts';
+import { StoredData } from './stored-data.ts';
+import { StoredQueries } from './stored-queries.ts';
 import type { DomainEvent, NewTypedEvent, Schema, SchemaIssue, TypedEvent, TypedOptions } from './typed-event.ts';
 import { UnreadableEventError } from './unreadable-event.ts';
 
@@ -17,13 +23,17 @@ const JSON_TYPE = 'application/json';
 
 /** The codec of one union of events. */
 export class EventCodec<E extends DomainEvent> {
+  readonly names: FormerNameTable;
+  readonly queries: StoredQueries;
   readonly #schemas = new Map<string, Schema>();
+  readonly #stored = new StoredData();
+  readonly #erasedAs: ReturnType<typeof checkErasedAs>;
   readonly #upcast: ((event: DomainEvent) => DomainEvent) | undefined;
 
   /** Throws InvalidArgumentError. */
   constructor(options: TypedOptions<E>) {
-    checkKeys(options, ['schemas', 'upcast'], 'options');
-    const { schemas = {}, upcast } = options;
+    checkKeys(options, ['schemas', 'formerly', 'upcast', 'erasedAs'], 'options');
+    const { schemas = {}, formerly, upcast, erasedAs = {} } = options;
     if (upcast !== undefined) checkFunction(upcast, 'options.upcast');
     this.#upcast = upcast as ((event: DomainEvent) => DomainEvent) | undefined;
     checkObject(schemas, 'options.schemas');
@@ -33,20 +43,27 @@ export class EventCodec<E extends DomainEvent> {
       }
       this.#schemas.set(type, schema as Schema);
     }
+    this.names = new FormerNameTable(formerly ?? {}, [...this.#schemas.keys()]);
+    this.queries = new StoredQueries(this.names, upcast !== undefined && formerly === undefined);
+    this.#erasedAs = checkErasedAs(erasedAs, this.names);
   }
 
   /**
-   * Validates and encodes an event. Throws an InvalidArgumentError whose path begins with `field`.
+   * Validates and encodes an event for an append with this condition. Throws an
+   * InvalidArgumentError whose path begins with `field`.
    */
-  encode(event: NewTypedEvent<DomainEvent>, field: string): NewEvent {
+  encode(event: NewTypedEvent<DomainEvent>, field: string, condition?: Query): NewEvent {
     checkObject(event, field);
-    const { type, data, metadata, id = null, tags = [] } = event;
+    const { type, data: input, metadata, id = null, tags = [] } = event;
     if (checkText(type, `${field}.type`) === '$erased') {
       throw invalid(`${field}.type`, 'is "$erased", which stands for erased events', 'any other type');
     }
-    if (data !== undefined) checkJson(data, `${field}.data`);
+    if (input !== undefined) checkJson(input, `${field}.data`);
     if (metadata !== undefined) checkJson(metadata, `${field}.metadata`);
-    this.#validated(type, data, `${field}.data`);
+    const validate = (value: unknown): unknown => this.#validated(type, value, `${field}.data`);
+    const data = this.#schemas.has(type)
+      ? this.#stored.of({ type, input, validate }, `${field}.data`, condition)
+      : input;
     return {
       id,
       type,
@@ -58,15 +75,26 @@ export class EventCodec<E extends DomainEvent> {
 
   /** Throws {@link UnreadableEventError}. */
   decode(recorded: RecordedEvent): TypedEvent<E> {
-    const { id, type, streamId, revision, position, created, tags } = recorded;
+    const { id, type, streamId, revision, position, created, tags, erasedFields } = recorded;
     const envelope = { id, streamId, revision, position, created, tags };
     if (recorded.erased)
-      return { type: '$erased', erasedType: type, data: undefined, metadata: undefined, ...envelope };
+      return {
+        type: '$erased',
+        erasedType: this.names.namesOf(type)[0],
+        data: undefined,
+        metadata: undefined,
+        ...envelope,
+      };
     try {
       const stored = { type, data: dataOf(recorded), metadata: jsonOrBytes(recorded.metadata) };
-      return { ...this.#current(stored), ...envelope };
+      if (erasedFields === undefined) return { ...this.#current(stored), ...envelope };
+      substitute(stored.data, erasedFields.data, this.#erasedAs.get(type) ?? new Map());
+      const data = erasedFields.data.map((key) => this.names.currentKey(type, key));
+      return { ...this.#current(stored), ...envelope, erasedFields: { ...erasedFields, data } };
     } catch (error) {
-      throw new UnreadableEventError(recorded, `cannot be read: ${errorMessage(error)}`, { cause: error });
+      const lost = erasedFields?.data.join(', ');
+      const advice = lost ? `; the event has erased fields, so declare in erasedAs what these read as: ${lost}` : '';
+      throw new UnreadableEventError(recorded, `cannot be read: ${errorMessage(error)}${advice}`, { cause: error });
     }
   }
 
@@ -76,14 +104,20 @@ export class EventCodec<E extends DomainEvent> {
     return this.#current({ type, data: isUint8Array(data) ? jsonOrBytes(data) : undefined, metadata: copy });
   }
 
-  /** Gives a valid event the data that its schema returns. Changes `event`. */
-  outputOf(event: DomainEvent): E {
+  /** Gives an event the data that its schema returns for its encoded form. Changes `event`. */
+  outputOf(event: DomainEvent, { data }: NewEvent): E {
     if (!this.#schemas.has(event.type)) return event as E;
-    return Object.assign(event, { data: this.#validated(event.type, event.data, 'data') }) as E;
+    const stored = isUint8Array(data) ? jsonOrBytes(data) : undefined;
+    return Object.assign(event, { data: this.#validated(event.type, stored, 'data') }) as E;
   }
 
   #current(stored: DomainEvent): E {
-    const { type, data, metadata = stored.metadata } = this.#upcast === undefined ? stored : this.#upcast(stored);
+    const upcast: unknown = this.#upcast === undefined ? stored : this.#upcast(stored);
+    if (!isObject(upcast) || typeof upcast['type'] !== 'string' || ['', '$erased'].includes(upcast['type'])) {
+      const what = Array.isArray(upcast) ? 'a list' : 'no event with a type';
+      throw invalid('options.upcast', `has returned ${what}`, 'one event, and not a promise');
+    }
+    const { type, data, metadata = stored.metadata } = this.names.rename(upcast as unknown as DomainEvent);
     return { type, data: this.#validated(type, data, 'data'), metadata } as E;
   }
 
@@ -113,7 +147,7 @@ function stepText(step: NonNullable<SchemaIssue['path']>[number]): string {
 }
 
 /** Data of other writers need not be JSON, and must not end a read of the whole store. */
-function dataOf(event: RecordedEvent): unknown {
+export function dataOf(event: RecordedEvent): unknown {
   if (event.contentType === JSON_TYPE) return event.json();
   return event.contentType === 'text/plain' ? event.text() : jsonOrBytes(event.data);
 }

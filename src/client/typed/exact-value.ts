@@ -17,6 +17,11 @@ export function checkJson(value: unknown, field: string): void {
   if (fault !== null) throw invalid(field + fault.path, `is ${fault.what}, which JSON cannot hold`, RULE);
 }
 
+/** Returns whether JSON can hold the value. */
+export function isJson(value: unknown): boolean {
+  return faultIn(value, 0) === null;
+}
+
 /**
  * Returns whether the value is an object of no class, also if another realm made it, as in Jest.
  */

@@ -2,15 +2,21 @@
  * A view of a client for one union of events. It encodes and decodes; the client makes the calls.
  */
 import type { AppendResult } from '../../domain/append.ts';
-import type { AppendOptions } from '../append/append-options.ts';
+import type { Query } from '../../domain/query/query.ts';
+import type { AppendOptions, Condition } from '../append/append-options.ts';
 import type { TransactionOptions, TransactionPart } from '../append/transaction.ts';
-import { checkList, checkObject } from '../arguments.ts';
+import { checkList, checkObject, invalid } from '../arguments.ts';
 import { CommandHandler } from '../commands/command-handler.ts';
 import type { CommandHandlerOptions } from '../commands/command-handler.ts';
 import { DeciderRunner } from '../commands/decider.ts';
 import type { Decider } from '../commands/decider.ts';
 import type { Delivery } from '../consumer-groups/delivery.ts';
+import { relationOf } from '../consumer-groups/group-messages.ts';
+import type { GroupsClient } from '../consumer-groups/groups-client.ts';
+import { BEFORE_JOINING } from '../consumer-groups/worker.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
+import type { ErasedMatches, EraseMatchingOptions, EraseSelector } from '../erase-matching.ts';
+import type { EraseEventsOptions, Revisions } from '../erasure.ts';
 import type { NewEvent } from '../new-event.ts';
 import { defineReadModel } from '../read-models/definition.ts';
 import type { ReadModelOptions } from '../read-models/definition.ts';
@@ -21,6 +27,7 @@ import type { SubscriptionTarget } from '../read/subscription-requests.ts';
 import type { SubscribeOptions } from '../read/subscription.ts';
 import type { EventCodec } from './event-codec.ts';
 import type { DomainEvent, NewTypedEvent, TypedEvent } from './typed-event.ts';
+import { eraseEvents, eraseMatching } from './typed-erasure.ts';
 import { TypedEventStream, TypedSubscription } from './typed-reads.ts';
 import type { ClientParts } from './untyped-client.ts';
 
@@ -35,12 +42,19 @@ export interface TypedPart<E extends DomainEvent> extends Omit<TransactionPart, 
  * would change, and reads with UnreadableEventError. `Input` are the events as they are appended.
  */
 export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
+  /** Sets up consumer groups whose filters also find the former names of types. */
+  readonly groups: Pick<GroupsClient, 'create' | 'ensure'>;
   readonly #parts: ClientParts;
   readonly #codec: EventCodec<E>;
 
   constructor(parts: ClientParts, codec: EventCodec<E>) {
     this.#parts = parts;
     this.#codec = codec;
+    const { groups } = parts.client;
+    this.groups = {
+      create: async (name, group = {}, options) => groups.create(name, codec.queries.inFilterOf(group), options),
+      ensure: async (name, group = {}, options) => groups.ensure(name, codec.queries.inFilterOf(group), options),
+    };
   }
 
   /**
@@ -54,7 +68,8 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     events: readonly NewTypedEvent<Input>[],
     options: AppendOptions = {},
   ): Promise<AppendResult> {
-    return this.#parts.client.append(streamId, this.#encodeAll(events, 'events'), options);
+    const [widened, query] = this.#withCondition(options);
+    return this.#parts.client.append(streamId, this.#encodeAll(events, 'events', query), widened);
   }
 
   /**
@@ -69,12 +84,13 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     parts: readonly TypedPart<Input>[],
     options: TransactionOptions = {},
   ): Promise<readonly AppendResult[]> {
+    const [widened, query] = this.#withCondition(options);
     const encoded = checkList(parts, 'parts', (given, field) => {
       checkObject(given, field);
       const part = given as TypedPart<Input>;
-      return { ...part, events: this.#encodeAll(part.events, `${field}.events`) };
+      return { ...part, events: this.#encodeAll(part.events, `${field}.events`, query) };
     });
-    return this.#parts.client.transaction(encoded, options);
+    return this.#parts.client.transaction(encoded, widened);
   }
 
   /**
@@ -95,7 +111,7 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
    * for await (const event of carts.readAll({ filter })) console.log(event.position, event.type);
    */
   readAll(options: ReadAllOptions = {}): TypedEventStream<E> {
-    return new TypedEventStream(this.#parts.client.readAll(options), this.#codec);
+    return new TypedEventStream(this.#parts.client.readAll(this.#codec.queries.inRead(options)), this.#codec);
   }
 
   /**
@@ -106,11 +122,13 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
    * }
    */
   subscribe(target: SubscriptionTarget, options: SubscribeOptions = {}): TypedSubscription<E> {
-    return new TypedSubscription(this.#parts.client.subscribe(target, options), this.#codec);
+    const widened = this.#codec.queries.inFilterOf(target);
+    return new TypedSubscription(this.#parts.client.subscribe(widened, options), this.#codec);
   }
 
   /**
-   * Handles the events of a consumer group. An unreadable event counts as a handler that threw.
+   * Handles the events of a consumer group. An unreadable event counts as a handler that threw. The
+   * worker fails with InvalidArgumentError if the group's filter lacks a name of a renamed type.
    * @example
    * const worker = carts.consume('mailer', (event) => {
    *   if (event.type === 'checked-out') console.log(event.streamId);
@@ -123,8 +141,23 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     options: ConsumeOptions = {},
   ): Worker {
     const decoding: Handler = (event, delivery) => handler(this.#codec.decode(event), delivery);
+    const check = (signal: AbortSignal): Promise<void> => this.#checkGroup(group, signal);
+    const checked = this.#codec.queries.changesTypes ? { ...options, [BEFORE_JOINING]: check } : options;
     // The worker reports a handler that is not a function.
-    return this.#parts.client.consume(group, typeof handler === 'function' ? decoding : handler, options);
+    return this.#parts.client.consume(group, typeof handler === 'function' ? decoding : handler, checked);
+  }
+
+  /**
+   * Erases like the client, and covers the former keys of the selector and of the fields.
+   * @example await carts.eraseMatching({ data: { key: 'sku', value: 'tea' } }, { dryRun: true });
+   */
+  eraseMatching(selector: EraseSelector, options: EraseMatchingOptions): Promise<ErasedMatches> {
+    return eraseMatching(this.#parts.client, this.#codec, selector, options);
+  }
+
+  /** Erases like the client, and covers the former keys of the fields. */
+  eraseEvents(streamId: string, revisions: readonly Revisions[] | 'all', options: EraseEventsOptions): Promise<number> {
+    return eraseEvents(this.#parts.client, this.#codec, [streamId, revisions], options);
   }
 
   /**
@@ -162,7 +195,7 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
   readModel<Tx>(options: ReadModelOptions<E, Tx>): ReadModel {
     return new ReadModel(
       this.#parts,
-      defineReadModel(options, (event) => this.#codec.decode(event)),
+      defineReadModel(this.#codec.queries.inFilterOf(options), (event) => this.#codec.decode(event)),
     );
   }
 
@@ -176,7 +209,22 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     return this.#codec.decode(event);
   }
 
-  #encodeAll(events: readonly NewTypedEvent<Input>[], field: string): NewEvent[] {
-    return checkList(events, field, (event, path) => this.#codec.encode(event as NewTypedEvent<Input>, path));
+  #encodeAll(events: readonly NewTypedEvent<Input>[], field: string, query: Query | undefined): NewEvent[] {
+    return checkList(events, field, (event, path) => this.#codec.encode(event as NewTypedEvent<Input>, path, query));
+  }
+
+  #withCondition<Options extends { readonly condition?: Condition }>(options: Options): [Options, Query?] {
+    const condition = (options as Options | null)?.condition;
+    if (condition?.query === undefined) return [options];
+    const query = this.#codec.queries.query(condition.query, 'condition.query');
+    return [{ ...options, condition: { ...condition, query } }, query];
+  }
+
+  /** A consumer group passes for good the events that its filter lacks, so this comes first. */
+  async #checkGroup(name: string, signal: AbortSignal): Promise<void> {
+    const { source } = await this.#parts.client.groups.get(name, { signal, deadlineMillis: Infinity });
+    if (relationOf(source, this.#codec.queries.inFilterOf(source)) === 'same') return;
+    const problem = `"${name}" has a filter that lacks a name of a renamed type`;
+    throw invalid('group', problem, 'a consumer group that groups.ensure of this typed view has set up');
   }
 }

@@ -3,7 +3,7 @@
  */
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { EventStream } from '../read/event-stream.ts';
-import type { SubscriptionMessage } from '../read/subscription-requests.ts';
+import type { SubscriptionCheckpoint, SubscriptionMessage } from '../read/subscription-requests.ts';
 import type { Subscription } from '../read/subscription.ts';
 import type { EventCodec } from './event-codec.ts';
 import type { DomainEvent, TypedEvent } from './typed-event.ts';
@@ -64,6 +64,11 @@ export class TypedSubscription<E extends DomainEvent> implements AsyncIterable<T
   /** The store that the events belong to; null before the first answer. */
   get store(): StoreIdentity | null {
     return this.#subscription.store;
+  }
+
+  /** See {@link Subscription.checkpoint}. */
+  checkpoint(): SubscriptionCheckpoint | null {
+    return this.#subscription.checkpoint();
   }
 
   /** Yields events only. */

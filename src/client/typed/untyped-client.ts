@@ -7,8 +7,10 @@ import type { AppendOptions } from '../append/append-options.ts';
 import type { TransactionOptions, TransactionPart } from '../append/transaction.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
 import type { ClientRemovals } from '../commands/removals.ts';
+import type { GroupsClient } from '../consumer-groups/groups-client.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
-import type { EraseOptions, Revisions } from '../erasure.ts';
+import type { ErasedMatches, EraseMatchingOptions, EraseSelector } from '../erase-matching.ts';
+import type { EraseEventsOptions, Revisions } from '../erasure.ts';
 import type { NewEvent } from '../new-event.ts';
 import type { EventStream } from '../read/event-stream.ts';
 import type { QueryWarnings } from '../read/query-warnings.ts';
@@ -19,6 +21,7 @@ import type { StreamMetadata, StreamMetadataState } from '../stream-metadata.ts'
 
 /** These methods have the contracts of `GraveyarClient`. */
 export interface UntypedClient {
+  readonly groups: Pick<GroupsClient, 'create' | 'ensure' | 'get'>;
   append(streamId: string, events: readonly NewEvent[], options: AppendOptions): Promise<AppendResult>;
   transaction(parts: readonly TransactionPart[], options: TransactionOptions): Promise<readonly AppendResult[]>;
   readStream(streamId: string, options: ReadStreamOptions): EventStream;
@@ -30,7 +33,8 @@ export interface UntypedClient {
   consume(group: string, handler: Handler, options: ConsumeOptions): Worker;
   streamMetadata(streamId: string, options: CallOptions): Promise<StreamMetadataState>;
   setStreamMetadata(streamId: string, metadata: StreamMetadata, options: CallOptions): Promise<number>;
-  eraseEvents(streamId: string, revisions: readonly Revisions[], options: EraseOptions): Promise<number>;
+  eraseEvents(streamId: string, revisions: readonly Revisions[] | 'all', options: EraseEventsOptions): Promise<number>;
+  eraseMatching(selector: EraseSelector, options: EraseMatchingOptions): Promise<ErasedMatches>;
 }
 
 /** A client with its settings. */

@@ -204,14 +204,14 @@ describe('a transaction with known events and a deletion', () => {
 it('carries out different removals that have the same id', async () => {
   const sdk = (await serviceOfTest()).client();
   await sdk.append('s', EVENTS);
-  const options = { reason: 'test', erasureId: 'same', deletionId: 'same' };
+  const options = { reason: 'test', erasureId: 'same' };
   const positions = [
     await sdk.eraseEvents('s', [0], options),
     await sdk.eraseEvents('s', [1], options),
     await sdk.eraseEvents('s', 'all', options),
-    await sdk.deleteStream('s', options),
+    await sdk.deleteStream('s', { deletionId: 'same' }),
     await sdk.eraseStream('s', options),
-    await sdk.deleteStream('s', { ...options, tombstone: true }),
+    await sdk.deleteStream('s', { deletionId: 'same', tombstone: true }),
     await sdk.eraseStream('s', { ...options, tombstone: true }),
   ];
   expect(new Set(positions).size).toBe(positions.length);

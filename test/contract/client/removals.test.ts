@@ -45,7 +45,7 @@ it('lets forgetRemovedIds overrule the custom property', async () => {
 });
 
 it('does not take the text "false" for a tombstone', async () => {
-  const options = { tombstone: 'false' as unknown as boolean, reason: 'r' };
+  const options = { tombstone: 'false' as unknown as boolean };
   await expect(client.deleteStream('a', options)).rejects.toMatchObject({ field: 'tombstone' });
-  await expect(client.eraseStream('a', options)).rejects.toMatchObject({ field: 'tombstone' });
+  await expect(client.eraseStream('a', { ...options, reason: 'r' })).rejects.toMatchObject({ field: 'tombstone' });
 });

@@ -90,7 +90,7 @@ it.each([
 ] as const)('skips nothing of a regrown stream when it resumes after %s', async (_, lost, after, next) => {
   const parent = await forkedService();
   await write(parent.client(), 's', 'a', ...Array<string>(lost).fill('lost'));
-  const messages = parent.client({ discover: false }).subscribe({ stream: 's', after }).messages();
+  const messages = parent.client({ discover: false }).subscribe({ stream: 's', after }, { store: 'any' }).messages();
   await messages.next();
   await parent.server.stop(0);
   await write((await forkedService(parent, 1, parent.port)).client(), 's', 'new', 'newer', 'newest');

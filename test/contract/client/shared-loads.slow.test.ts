@@ -4,6 +4,7 @@ import type { ServerDuplexStream, ServerWritableStream, ServiceError } from '@gr
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DeadlineExceededError, GraveyarClient } from '../../../src/client/index.ts';
 import type { ClientOptions, ReadStreamOptions } from '../../../src/client/index.ts';
+import { UNANSWERED_MAX } from '../../../src/client/read/own-calls.ts';
 import { LOAD_SILENCE_MILLIS, UNSHARED_MILLIS } from '../../../src/client/read/shared-loads.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 import { UNSENT_BYTES_MAX } from '../../../src/grpc/native/load-call.ts';
@@ -140,6 +141,22 @@ describe('reads that are made together', () => {
     expect(calls).toEqual(['LoadUnordered']);
     clock.advance(1);
     expect([await quick, (await slow).length]).toEqual([['s-1@0', 's-1@1'], 256]);
+  });
+
+  it('make a bounded number of calls after a silence, and share one again', async () => {
+    const { pipeline, clock, load, calls } = await start();
+    await load('s-1');
+    const silence = Promise.withResolvers<undefined>();
+    let held = 0;
+    intercept(pipeline, (_, real) => (held++ < 256 ? silence.promise.then(real) : real()));
+    const loads = Promise.all(streams(5000).map(() => load('s-0')));
+    await eventually('the shared call to fill', () => held === 256);
+    clock.advance(LOAD_SILENCE_MILLIS);
+    silence.resolve(undefined);
+    expect(await loads).toEqual(Array(5000).fill(['s-0@0', 's-0@1']));
+    const own = calls.filter((method) => method === 'ReadStream').length;
+    expect(own).toBeGreaterThanOrEqual(UNANSWERED_MAX);
+    expect(own).toBeLessThan(2 * UNANSWERED_MAX);
   });
 
   it('are retried each for itself', async () => {

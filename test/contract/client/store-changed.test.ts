@@ -78,7 +78,7 @@ describe('a subscription', () => {
   it('is rejected after a position that the store has not reached', async () => {
     const client = (await store()).client();
     await client.append('s', [{ type: 'a' }]);
-    const subscribed = client.subscribe({ after: 1_000_000 })[Symbol.asyncIterator]().next();
+    const subscribed = client.subscribe({ after: 1_000_000 }, { store: 'any' })[Symbol.asyncIterator]().next();
     await expect(subscribed).rejects.toBeInstanceOf(BeyondEndError);
     await expect(subscribed).rejects.toMatchObject({ requested: 1_000_000, end: 1 });
   });

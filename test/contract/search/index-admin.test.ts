@@ -157,7 +157,7 @@ it('tells a slow search which index would help', async () => {
     [data('typed'), 'typed helps only searches that name'],
     [{ ...data('typed'), types: ['t'] }, 'none'],
     [{ ...data('$a'), streamPrefix: 's-' }, "graveyar indexes create NAME --data '$a'"],
-    [data('a', 'b'), 'with one key'],
+    [data('a', 'b'), 'graveyar indexes create NAME --data a --data b'],
     [{ text: 'a' }, 'No index covers text'],
     [{ text: 'a', streamPrefix: 's-' }, 'none'],
   ] as const) {

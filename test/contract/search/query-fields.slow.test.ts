@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { credentials } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { GraveyarClient, NewEvent, QueryInput } from '../../../src/client/index.ts';
+import { EXAMINED_BYTES_MAX } from '../../../src/domain/validate/validate-keys.ts';
 import { MiB } from '../../../src/lib/sizes.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { startTestStore } from '../../../src/testing/index.ts';
@@ -203,7 +204,7 @@ it("names the missing index also if the caller's deadline passes first", async (
   await expect(client.transaction(parts, { condition: { query }, deadlineMillis })).rejects.toThrow(command);
 });
 
-describe('an item with keys of the application, which 0.6.0 has ignored', () => {
+describe('an item with keys of the application', () => {
   const field = { key: 'user', value: 'bob' };
   const queryWith = (more: object) => ({ items: [{ types: ['paid'], ...more }] });
   const parts = [{ streamId: 's', events: [{ type: 'paid' }] }];
@@ -217,7 +218,7 @@ describe('an item with keys of the application, which 0.6.0 has ignored', () => 
       async (client: GraveyarClient) => expect(await client.readAll({ filter }).toArray()).toHaveLength(1),
       (client: GraveyarClient) => take(client.subscribe({ filter }), 1),
     ]),
-    (client) => expect(client.transaction(parts, { condition: { query } })).rejects.toMatchObject({ code: FAILED }),
+    (client) => client.transaction(parts, { condition: { query, afterPosition: 0 } }),
     (client) => client.groups.create(randomUUID(), { filter: { kind: 'query', query } }),
     (client) => client.groups.ensure('g', { filter: { kind: 'query', query } }),
     (client) => {
@@ -226,23 +227,19 @@ describe('an item with keys of the application, which 0.6.0 has ignored', () => 
     },
   ];
 
-  it('is accepted everywhere, with one warning if a key may be meant as a field', async () => {
-    const { warnings, connect } = await start();
-    const misspelt = Object.entries({ metaData: field, date: [field], withFields: { data: [field] } });
-    const own = [null, [], {}, 'text', 7, ['a'], { source: 'shop' }, { ...field, label: 'a' }];
-    for (const [key, value] of [
-      ...misspelt,
-      ['metadata', null] as const,
-      ...own.map((one) => ['data', one] as const),
-    ]) {
-      for (const use of uses(queryWith({ [key]: value }))) {
-        const client = connect();
-        await use(client);
-        await use(client);
-        expect(warnings.splice(0)).toEqual([expect.stringContaining(`"${key}" of a query item is ignored`)]);
-      }
+  it('is refused everywhere, by the name of the key', async () => {
+    const client = (await start()).connect();
+    const misspelt = Object.entries({ metaData: field, date: [field], withFields: { data: [field] }, label: 'a' });
+    const noFields = [null, {}, 'text', 7, ['a'], { source: 'shop' }, { ...field, label: 'a' }];
+    for (const [key, value] of [...misspelt, ...noFields.map((one) => ['data', one] as const)]) {
+      for (const use of uses(queryWith({ [key]: value })))
+        await expect(async () => use(client)).rejects.toThrow(`.items[0].${key}`);
     }
-    for (const use of uses(queryWith({ date: new Date(), label: { value: 1 }, none: null }))) await use(connect());
+  });
+
+  it('is accepted everywhere if the key asks for nothing', async () => {
+    const { warnings, connect } = await start();
+    for (const use of uses(queryWith({ label: undefined, data: [] }))) await use(connect());
     expect(warnings).toEqual([]);
   });
 
@@ -285,15 +282,12 @@ it('warns of a key that looks like a JSONPath, which would never match', async (
 });
 
 describe('a condition whose key', () => {
-  async function warningsOf(item: object, event: NewEvent): Promise<string[]> {
-    const warnings: string[] = [];
-    const client = (await serviceOfTest()).client({ onWarning: (text) => void warnings.push(text) });
+  async function appendIf(item: object, ...events: NewEvent[]): Promise<unknown> {
     const condition = { query: { items: [{ types: ['registered'], ...item }] } };
-    for (const streamId of ['a', 'b'])
-      await outcomeOf(client.transaction([{ streamId, events: [event] }], { condition }));
-    return warnings;
+    return (await serviceOfTest()).client().append('s', events, { condition });
   }
   const registered = { type: 'registered', data: { email: ANN } };
+  const invited = { type: 'invited', data: { to: ANN } };
 
   it.each([
     ['data', 'Email', ''],
@@ -301,22 +295,57 @@ describe('a condition whose key', () => {
     ['data', 'data.email', 'Write id instead of data.id'],
     ['data', '/email', 'Write names with dots'],
     ['data', 'email,e_mail', 'pass a list of keys'],
-  ])('is mistaken warns once, without the value: %s %s', async (source, key, hint) => {
-    const warnings = await warningsOf({ [source]: { key, value: ANN } }, registered);
-    expect(warnings).toEqual([expect.stringMatching(`the ${source} field "${key}".*${hint}`)]);
-    expect(warnings.join()).not.toContain(ANN);
+  ])('is mistaken is refused, without quoting the value: %s %s', async (source, key, hint) => {
+    const refused = appendIf({ [source]: { key, value: ANN } }, registered);
+    await expect(refused).rejects.toMatchObject({ field: `condition.query.items[0].with_fields.${source}[0].keys` });
+    await expect(refused).rejects.toThrow(new RegExp(`not under "${key}".*${hint}.*allowOtherKey`));
+    await expect(refused).rejects.not.toThrow(ANN);
   });
 
-  it('has a suspect form warns even if the append has other types', async () => {
-    expect(await warningsOf({ data: { key: 'email,e_mail', value: ANN } }, { type: 'invited' })).toHaveLength(1);
+  it.each<[string, unknown, Partial<NewEvent>]>([
+    ['in a nested list', ANN, { data: { users: [{ to: [ANN] }] } }],
+    ['in the metadata', ANN, { metadata: { email: ANN } }],
+    ['as a number', 7, { data: { id: 7 } }],
+    ['with escapes', 'ä/', { data: ' {"name" : "\\u00e4\\/"}' }],
+  ])('is refused if one event has the value %s', async (_, value, content) => {
+    const refused = appendIf({ data: { key: 'email', value } }, registered, { type: 'registered', ...content });
+    await expect(refused).rejects.toThrow('may never fail');
   });
 
-  it.each<[string | string[], NewEvent]>([
-    [['e_mail', 'email'], registered],
-    ['data.email', { type: 'registered', data: { data: { email: ANN } } }],
-    ['email', { type: 'registered', data: { phone: '1' } }],
-    ['email', { type: 'invited', data: { to: ANN } }],
-  ])('may be right does not warn: %s in %j', async (key, event) => {
-    expect(await warningsOf({ data: { key, value: ANN } }, event)).toEqual([]);
+  it.each<[object, ...NewEvent[]]>([
+    [{ data: { key: ['e_mail', 'email'], value: ANN } }, registered],
+    [{ data: { key: 'alias', value: ANN }, allowOtherKey: true }, registered],
+    [{ data: { key: 'data.email', value: ANN } }, { type: 'registered', data: { data: { email: ANN } } }],
+    [{ data: { key: 'email', value: ANN } }, { type: 'registered', data: { email: null, by: ANN } }],
+    [{ data: { key: 'email', value: ANN } }, { type: 'registered', data: { [ANN]: `to ${ANN}` } }],
+    [{ data: { key: 'id', value: 7 } }, { type: 'registered', data: { n: 77 }, metadata: Buffer.from('7 days') }],
+    [{ data: { key: 'email', value: ANN } }, invited],
+    [{ data: { key: 'email', value: ANN }, types: [] }, registered, invited],
+  ])('may be right is accepted: %j (%#)', async (item, ...events) => {
+    await expect(appendIf(item, ...events)).resolves.toMatchObject({ firstRevision: 0 });
+  });
+
+  it('is refused without types if no event has the key', async () => {
+    await expect(appendIf({ data: { key: 'email', value: ANN }, types: [] }, invited)).rejects.toThrow('never fail');
+  });
+
+  it('is checked up to the limit of examined bytes', async () => {
+    const item = { data: { key: 'Email', value: ANN } };
+    const room = EXAMINED_BYTES_MAX - JSON.stringify(registered.data).length;
+    const filling = (bytes: number): NewEvent[] =>
+      [bytes - 3_000_000, 1_000_000, 1_000_000, 1_000_000].map((one) => ({ ...registered, data: new Uint8Array(one) }));
+    await expect(appendIf(item, ...filling(room), registered)).rejects.toThrow('may never fail');
+    await expect(appendIf(item, ...filling(room + 1), registered)).resolves.toMatchObject({ firstRevision: 0 });
+  });
+
+  it('names another field on purpose works in a command handler, and still fails at a match', async () => {
+    const client = (await serviceOfTest()).client();
+    const handler = client.typed().commandHandler({ initialState: () => 0, evolve: () => 0, decide: () => registered });
+    const item = { types: ['registered'], data: { key: 'alias', value: ANN } };
+    const query = { items: [{ ...item, allowOtherKey: true }] };
+    await expect(handler.handle({ streamId: 's', query: { items: [item] } }, null)).rejects.toThrow('may never fail');
+    await expect(handler.handle({ streamId: 's', query }, null)).resolves.toMatchObject({ position: 0 });
+    await client.append('t', [{ type: 'registered', data: { alias: ANN } }]);
+    await expect(client.append('u', [registered], { condition: { query } })).rejects.toMatchObject({ code: FAILED });
   });
 });

@@ -157,7 +157,7 @@ it('accepts each limit, and refuses what is beyond it or could be misread', asyn
   ] as const) {
     await expect(search(conditions)).rejects.toThrow(message);
   }
-  await expect(client.groups.create('g', { filter: NEEDLE as never })).rejects.toThrow('filter.kind: is "search"');
+  await expect(client.groups.create('g', { filter: NEEDLE as never })).rejects.toThrow('filter.text: is unknown');
 });
 
 it('refuses a condition of a later release, and a repeated one', () => {
@@ -188,9 +188,9 @@ it('ends with the error of onProgress, even with one that a read would retry', a
   await expect(client().readAll({ filter: NEEDLE, onProgress }).toArray()).rejects.toThrow(/full|deadline/);
 });
 
-it('says how to search one stream, and how to pass the time of an event', async () => {
+it('refuses a search in readStream, and says how to pass the time of an event', async () => {
   const client = (await serviceOfTest()).client();
   await client.append('s', [OTHER]);
-  await expect(client.readStream('s', { filter: NEEDLE } as object).toArray()).rejects.toThrow('readAll');
+  await expect(client.readStream('s', { filter: NEEDLE } as object).toArray()).rejects.toThrow('options.filter');
   await expect(client.readAll({ filter: { ...NEEDLE, since: 5 as never } }).toArray()).rejects.toThrow('{ createdAt }');
 });

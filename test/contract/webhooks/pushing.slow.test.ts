@@ -172,7 +172,7 @@ describe('a refused event', () => {
     const { client, receiver, create, append, settled, parked } = await webhookScene();
     receiver.answer = ({ body }, response) => (body.includes('"bad"') ? response.writeHead(code).end('no\nway') : 200);
     await Promise.all(Array.from({ length: 40 }, (_, n) => append(`s${n}`, n === 7 ? 'bad' : 'good', 'later')));
-    await create({ batchMax: 30, requestsMax: 2 }, { retriesMax: 2 });
+    await create({ batchMax: 30, requestsMax: 2 }, { retriesMax: 2, parkedPolicy: 'continue' });
     await eventually('a parked event', async () => {
       await append('traffic', 'other');
       return (await parked()).length > 0;
@@ -192,7 +192,7 @@ describe('a refused event', () => {
     const { receiver, create, append, settled, stalled, parked } = await webhookScene();
     receiver.answer = ({ body }, response) =>
       body.includes('"bad"') ? response.writeHead(500).end(`x${'😀'.repeat(256)}`) : 200;
-    await create();
+    await create({}, { parkedPolicy: 'continue' });
     await append('s', 'good', 'bad', 'last');
     await stalled('add 500');
     await eventually('the event after it', async () => {

@@ -2,6 +2,7 @@
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { CommandHandler, CommandHandlerOptions, GraveyarClient } from '../../../../src/client/index.ts';
+import { remaindersOf } from '../../../../src/domain/removal/erasure-remainders.ts';
 import { systemClock } from '../../../../src/lib/clock.ts';
 import { startTestStore } from '../../../../src/testing/index.ts';
 import type { TestStore } from '../../../../src/testing/index.ts';
@@ -388,14 +389,21 @@ it('give the results of a plain list, among other writers, deletions, restarts a
   expect(warnings).toEqual([]);
 });
 
-it('untilErased names what keeps derived data, in its result and in a warning', async () => {
+it('untilErased fails unless all that keeps derived data is accepted', async () => {
   await other.append('a', [moved(1)]);
   expect(await client.untilErased(await other.eraseStream('a', { reason: 'r' }))).toMatchObject({ done: true });
   expect(warnings).toEqual([]);
-  const left = { done: true, members: [], projectionsToReset: ['sums'], deletedProjections: ['old'] };
+  const remainders = remaindersOf({ projectionsToReset: ['sums'], deletedProjections: ['old'] }, []);
+  const left = { done: true, members: [], remainders };
   client.cluster.erasure = () => Promise.resolve(left);
-  expect(await client.untilErased(0)).toEqual(left);
-  expect(warnings).toEqual([expect.stringMatching(/"sums".*"old"/)]);
+  await expect(client.untilErased(0)).rejects.toThrow(/"sums".*\n.*"old"/);
+  await expect(client.untilErased(0, { accept: ['projection:sums'] })).rejects.toMatchObject({
+    code: 'ERASURE_INCOMPLETE',
+    position: 0,
+    remainders: [{ name: 'output:old' }],
+  });
+  expect(await client.untilErased(0, { accept: ['projection:sums', 'output:old'] })).toEqual(left);
+  expect(warnings).toEqual([]);
 });
 
 it.each([256, 257])('warns once if a decider gets copies of a constant with %d members', async (length) => {

@@ -142,3 +142,16 @@ it("a state of text is shown as the JSON that it has, under KurrentDB's rules", 
   expect(await shown('theirs')).toEqual(['{"n":1}', { n: 1 }, { n: 1 }]);
   expect(await shown('ours')).toEqual(['{"n":1}', '{"n":1}', '{"n":1}']);
 });
+
+it('a state with more than 1,000 levels is refused with its depth', async () => {
+  const { own, client } = await scene();
+  await own.append('in', [{ type: 't' }]);
+  const stateOf = async (depth: number) => {
+    const nest = `let state = {}; for (let n = 1; n < ${depth}; n++) state = { state }; return state`;
+    await own.serverProjections.create(`p${depth}`, `fromStream('in').when({ $any() { ${nest} } })`);
+    await own.serverProjections.stateJson(`p${depth}`, { atLeast: 'end' });
+    return client.getProjectionState(`p${depth}`).catch(String);
+  };
+  expect(JSON.stringify(await stateOf(1000)).split('{')).toHaveLength(1001);
+  expect(await stateOf(1001)).toContain('the state of this projection has 1001 levels');
+});

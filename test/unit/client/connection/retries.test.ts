@@ -40,18 +40,20 @@ it.each<[GraveyarError, GraveyarError, string]>([
   await expect(retries.after(last, last.retryable, undefined)).rejects.toMatchObject({ code });
 });
 
-it('names the answer of a member without a leader, although the last member was unreachable', async () => {
+it.each([
+  new NotLeaderError('no leader is known', { leaderId: null, endpoint: null }),
+  new UnavailableError('NOT_SERVING', 'no majority confirms a time'),
+])('names the answer of a member, although the last member was unreachable: $message', async (refusal) => {
   const clock = new ManualClock();
   const settings = { deadlineMillis: 10, backoff: { first: 1, longest: 1 }, clock, traces: new Traces(false) };
   const retries = new CallRetries(settings, 10);
-  const leaderless = new NotLeaderError('no leader is known', { leaderId: null, endpoint: null });
-  const paused = retries.after(leaderless, true, undefined);
+  const paused = retries.after(refusal, true, undefined);
   clock.advance(10);
   await paused;
   await expect(retries.after(lost, true, undefined)).rejects.toMatchObject({
     code: 'UNAVAILABLE',
     retryable: true,
-    message: 'connection lost; previous answer: no leader is known',
+    message: `connection lost; previous answer: ${refusal.message}`,
   });
 });
 

@@ -9,11 +9,15 @@
  * `dataBase64` any bytes. `metadata`, `metadataText` and `metadataBase64` work the same way. The
  * store assigns `revision`, `position` and `createdAt`; `import` ignores them, except for
  * `createdAt` with `--keep-times`. `erased` marks an event whose content was erased; it is imported
- * as an erased event. `linkTarget` names the event to which a link leads,
- * or is null if that event is gone.
+ * as an erased event. `erasedFields` names the fields that an event has lost. `linkTarget` names
+ * the event to which a link leads, or is null if that event is gone.
  */
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
 import { isStoreError } from '../domain/errors.ts';
+import { limits } from '../domain/limits.ts';
+import { readFields } from '../domain/removal/erased-fields.ts';
+import { validateFields } from '../domain/validate/validate-fields.ts';
+import type { ErasedFields } from '../domain/removal/erased-fields.ts';
 import { validateStreamAppend } from '../domain/validate/validate-append.ts';
 import { printable } from '../lib/text/printable.ts';
 import { rawMembers } from '../lib/text/raw-members.ts';
@@ -64,7 +68,7 @@ function fieldError(field: string, message: string): EventLineError {
 }
 
 const KEYS = new Set(
-  'stream id type contentType tags data dataText dataBase64 metadata metadataText metadataBase64 revision position createdAt erased linkTarget'.split(
+  'stream id type contentType tags data dataText dataBase64 metadata metadataText metadataBase64 revision position createdAt erased erasedFields linkTarget'.split(
     ' ',
   ),
 );
@@ -87,7 +91,8 @@ export function parseEventLine(line: string, idOfLine: IdOfLine, stream?: string
   const data = payload(line, members, 'data');
   const metadata = payload(line, members, 'metadata');
   const streamId = members['stream'] === undefined && stream !== undefined ? stream : text(members, 'stream');
-  return checked({
+  const erasedFields = erasedFieldsIn(members);
+  return checked(erasedFields, {
     ...(typeof members['createdAt'] === 'string' ? { createdAt: members['createdAt'] } : {}),
     ...(typeof members['createdAt'] === 'number' ? { createdAt: rawMembers(line).get('createdAt') } : {}),
     revision: typeof members['revision'] === 'number' ? members['revision'] : undefined,
@@ -110,16 +115,18 @@ export function parseEventLine(line: string, idOfLine: IdOfLine, stream?: string
  * Applies the server's own rules, so that `import` finds an invalid line before it sends any later
  * line.
  */
-function checked(line: EventLine): EventLine {
+function checked(erasedFields: ErasedFields | undefined, line: EventLine): EventLine {
   const { stream, event } = line;
   try {
-    const [valid] = validateStreamAppend({ streamId: stream, events: [event], expectedVersion: ANY }).events;
-    return { ...line, event: valid ?? event };
+    const [valid = event] = validateStreamAppend({ streamId: stream, events: [event], expectedVersion: ANY }).events;
+    if (erasedFields === undefined) return { ...line, event: valid };
+    validateFields(erasedFields, 'erasedFields', limits.importedErasedFields);
+    return { ...line, event: { ...valid, erasedFields } };
   } catch (error) {
     if (!isStoreError(error)) throw error;
     throw fieldError(
       error.is('INVALID_ARGUMENT') ? error.details.field : '',
-      error.message.replace(/^(?:events\[0\]\.)?([a-z_]+)/, (_, field: string) => `"${memberOf(field)}"`),
+      error.message.replace(/^(?:events\[0\]\.)?([a-zA-Z_]+)/, (_, field: string) => `"${memberOf(field)}"`),
     );
   }
 }
@@ -143,6 +150,7 @@ export function formatEventLine(event: RecordedEvent, linkTarget?: LinkedEvent |
     contentType,
     ...(event.tags.length > 0 ? { tags: event.tags } : {}),
     ...(event.erased === true ? { erased: true } : {}),
+    erasedFields: event.erasedFields,
     linkTarget,
   }).slice(0, -1);
   return `${head}${payloadMember('data', event.data)}${payloadMember('metadata', event.metadata)}}`;
@@ -175,6 +183,13 @@ function tags(members: Record<string, unknown>): readonly string[] {
   const value = members['tags'] ?? [];
   if (Array.isArray(value) && value.every((tag) => typeof tag === 'string')) return value;
   throw new EventLineError('"tags" must be an array of strings');
+}
+
+function erasedFieldsIn({ erased, erasedFields }: Record<string, unknown>): ErasedFields | undefined {
+  const fields = erasedFields == null ? undefined : readFields(erasedFields);
+  if (fields === null) throw new EventLineError('"erasedFields" must have the lists "data", "metadata" or "tags"');
+  if (fields && erased === true) throw new EventLineError('"erased" and "erasedFields" cannot be combined');
+  return fields;
 }
 
 function linkedEvent(value: unknown): LinkedEvent | null | undefined {

@@ -41,6 +41,8 @@ export interface TimeChanges {
 }
 
 const CHANGES_MAX = 10;
+/** Concurrent writers move a time by less. A mistyped date moves it by more. */
+const MOVE_MICROS_MAX = 3_600_000_000;
 const ORIGINAL_TIME = 'originalCreatedAt';
 const UNITS = { day: 86_400, hour: 3600, minute: 60 };
 
@@ -48,6 +50,8 @@ export class EventTimes {
   readonly #clock: Clock;
   /** The event with the latest time so far. No later event may get an earlier time. */
   #newest = { place: '', original: 0, time: 0 };
+  /** The time that the last event has in the source. */
+  #original = 0;
   #change: TimeChange | null = null;
   #changes: readonly TimeChange[];
   #retimed: number;
@@ -66,6 +70,7 @@ export class EventTimes {
 
   /** Returns the time that the next event gets. `place` names the event in the result. */
   next(original: number, place: string): number {
+    this.#original = original;
     // The first users of a store that awaits an import have the time 1.
     const possible = Math.max(1, Math.min(original, this.#clock.nowMicros()));
     if (possible > this.#newest.time) {
@@ -89,6 +94,17 @@ export class EventTimes {
     this.#change.events += 1;
     this.#change.secondsMax = Math.max(this.#change.secondsMax, Math.abs(newest.time - original) / 1e6);
     return newest.time;
+  }
+
+  /** Says why the time of the last event has moved too far. Returns null if it has not. */
+  describeJump(): string | null {
+    const { place, time, original } = this.#newest;
+    if (Math.abs(time - this.#original) <= MOVE_MICROS_MAX) return null;
+    const cause =
+      time < this.#original
+        ? "in the future by this machine's clock"
+        : `before that of ${place}, ${formatEventTime(original)}, and event times never go back`;
+    return `its time, ${formatEventTime(this.#original)}, is more than an hour ${cause}`;
   }
 }
 

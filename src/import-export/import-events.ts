@@ -8,26 +8,25 @@
  * - Memory does not grow with the number of events.
  */
 import { crc32 } from 'node:zlib';
-import { StreamNotFoundError, StreamTombstonedError } from '../client/index.ts';
 import type { GraveyarClient } from '../client/index.ts';
 import { LINK_TYPE } from '../domain/query/derived-stream.ts';
-import { EXIT } from '../exit/exit-code.ts';
+import { hasLists } from '../domain/removal/acl-lists.ts';
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../exit/failure.ts';
-import type { Clock } from '../lib/clock.ts';
 import { ScratchMap } from '../lib/scratch.ts';
 import { counted } from '../lib/text/quantities.ts';
-import { EarlyAcls } from './early-acls.ts';
-import type { Reread } from './early-acls.ts';
+import { checkInput, EventOrder, isCausedBy, TimeJumpError } from './check-input.ts';
+import type { CheckOptions, Reread } from './check-input.ts';
 import { EventLineError } from './event-line.ts';
 import type { EmptyStream } from './empty-streams.ts';
-import { describeChanges, EventTimes, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
+import { describeChanges, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
 import type { TimeChanges } from './event-times.ts';
 import { StreamNotes } from './stream-notes.ts';
+import { FileMetadata } from './file-metadata.ts';
 import { FirstReleaseIds } from './first-release-ids.ts';
 import { ForgottenIds } from './forgotten-ids.ts';
 import { SavedResultsError } from './input/columns.ts';
 import { GarbledLineError } from './input/copy-text.ts';
-import type { LineParser, ParsedEvent } from './input/line-parser.ts';
+import type { ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
 import { KeptRevisions } from './kept-revisions.ts';
 import { compareKnown, idFilter } from './known-ids.ts';
@@ -35,21 +34,15 @@ import { FileLinks } from './links/file-links.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import { isTemporary, OrderedWriter, StoreReplaced } from './ordered-writer.ts';
 import type { ImportedEvent } from './ordered-writer.ts';
-import { checkRelease, newestTime, probe, probeEach } from './probes.ts';
+import { checkRelease, newestTime, probeEach } from './probes.ts';
 import type { ProbeResult } from './probes.ts';
 import { failureAt, Refusals } from './refusals.ts';
-import { OrderError, RepeatError, StreamOrder } from './stream-order.ts';
+import { OrderError } from './stream-order.ts';
 
-export interface ImportOptions {
-  readonly parser: LineParser;
+export interface ImportOptions extends CheckOptions {
   /** Null if the input can be read only once. */
   readonly reread: Reread | null;
-  readonly keepTimes: boolean;
-  readonly keepRevisions: boolean;
-  readonly ignoreRevisions: boolean;
-  readonly originalTimes: boolean;
-  readonly dryRun: boolean;
-  readonly clock: Clock;
+  readonly allowWiderAcls: boolean;
   /** Gets the number of imported events, and the bytes of the source that have been read. */
   readonly onProgress: (events: number, bytes: number) => void;
   readonly interrupted: AbortSignal;
@@ -111,18 +104,17 @@ class Import {
   readonly #client: GraveyarClient;
   readonly #options: ImportOptions;
   readonly #writer: OrderedWriter<Line>;
-  readonly #times: EventTimes;
   readonly #links: FileLinks;
   readonly #revisions: KeptRevisions | null;
-  readonly #order: StreamOrder;
+  readonly #order: EventOrder;
   readonly #empty: { readonly number: number; readonly line: EmptyStream }[] = [];
-  readonly #acls: EarlyAcls;
+  readonly #acls: FileMetadata;
   readonly #forgotten: ForgottenIds;
   readonly #firstRelease: FirstReleaseIds;
   readonly #notes = new StreamNotes();
   readonly #done = { events: 0, duplicates: 0, notCompared: 0 };
   readonly #refusals = new Refusals();
-  /** By stream: its last metadata. Earlier limits must not remove the events of later lines. */
+  /** The last metadata of each stream. Earlier limits must not remove the events of later lines. */
   readonly #metadata = new Map<string, { readonly number: number; readonly line: MetadataLine }>();
   /** By id and stream: the lines of the window that bring their own id. */
   readonly #ids = new Map<string, IdLine>();
@@ -138,15 +130,14 @@ class Import {
 
   constructor(client: GraveyarClient, options: ImportOptions) {
     this.#client = client;
-    this.#acls = new EarlyAcls(client, options, this.#notes);
+    this.#acls = new FileMetadata(client, options);
     this.#forgotten = new ForgottenIds(client);
     this.#firstRelease = new FirstReleaseIds(client);
     this.#options = options;
-    this.#times = new EventTimes(options.clock);
     this.#links = new FileLinks(client);
     this.#revisions = options.keepRevisions ? new KeptRevisions(client, options.dryRun) : null;
-    this.#order = new StreamOrder(options.keepRevisions || options.parser.mapsRevision);
-    const { database } = this.#order;
+    this.#order = new EventOrder(client, options);
+    const { database } = this.#order.revisions;
     if (options.dryRun)
       this.#dry = { ids: new ScratchMap(database, 'ids'), streams: new ScratchMap(database, 'streams') };
     this.#writer = new OrderedWriter<Line>(client, {
@@ -163,14 +154,14 @@ class Import {
     try {
       await checkRelease(this.#client);
       if (keepTimes) this.#newest = await newestTime(this.#client);
-      if (reread !== null) await this.#acls.scan(reread);
+      if (reread !== null) await checkInput(reread, this.#client, this.#acls, this.#options);
       await this.#read(source).catch((error: unknown) => this.#stopAt(error));
       await this.#setMetadata();
     } catch (error) {
       throw dryRun ? error : this.#explained(error);
     } finally {
       this.#acls.close();
-      this.#order.database.close();
+      this.#order.revisions.database.close();
     }
     const { notCompared } = this.#done;
     if (notCompared > 0)
@@ -178,7 +169,7 @@ class Import {
     return {
       ...this.#done,
       ...this.#refusals.summary,
-      ...this.#times.changes,
+      ...this.#order.times.changes,
       notes: [...this.#notes.all, ...parser.notes, ...this.#links.notes],
     };
   }
@@ -188,16 +179,18 @@ class Import {
     for await (const batch of source) {
       for (const at of batch.lines.keys()) {
         let line: Line | null = null;
+        let parsed: ReturnType<typeof parser.take> = null;
         try {
-          const parsed = parser.take(batch, at);
+          parsed = parser.take(batch, at);
           if (parsed === null) continue;
           if (this.#revisions !== null && !('nextRevision' in parsed)) await this.#revisions.take(parsed);
           line = this.#take(parsed, batch.lines[at] ?? '');
-          if ('metadata' in parsed) await this.#acls.take(parsed);
+          if ('metadata' in parsed) await this.#meet(parsed);
           if ('event' in parsed && line !== null) this.#checkOrder(parsed);
         } catch (error) {
           if (!(error instanceof EventLineError)) throw error;
-          if (line !== null && !(await this.#isStored(line, error))) line = null;
+          // Only the order can be wrong with an event that was taken.
+          if (line !== null && !(await this.#order.isStored(parsed as ParsedEvent, error))) line = null;
           if (line === null) this.#refuse(parser.number, error);
         }
         if (line !== null) await this.#writer.write(line);
@@ -248,7 +241,7 @@ class Import {
     }
     if ('metadata' in parsed) {
       if (parsed.rebuild !== undefined) throw new EventLineError('this file undoes removals: import it with --rebuild');
-      this.#metadata.set(stream, { number, line: parsed });
+      this.#metadata.set(`${parsed.onlyAcl} ${stream}`, { number, line: parsed });
       this.#window.characters += text.length;
       return null;
     }
@@ -261,7 +254,7 @@ class Import {
     if (keepTimes || originalTimes) {
       const time = parser.timeOf(parsed);
       if (originalTimes) event = withOriginalTime(event, time);
-      if (keepTimes) createdAt = this.#times.next(time, parser.place(number));
+      if (keepTimes) createdAt = this.#order.times.next(time, parser.place(number));
     } else if (parsed.createdAt !== undefined) this.#notes.say(TIMES_IGNORED);
     const { linkTarget, isDerived } = parsed;
     const revision = parsed.isRow ? undefined : parsed.revision;
@@ -270,22 +263,24 @@ class Import {
     return { stream, event, createdAt, firstRevision, revision, linkTarget, number, isDerived, text: kept };
   }
 
-  #checkOrder({ stream, revision = NaN }: ParsedEvent): void {
-    const { parser, ignoreRevisions } = this.#options;
-    const warning = ignoreRevisions || !Number.isSafeInteger(revision) ? null : this.#order.take(stream, revision);
-    if (warning !== null) this.#notes.say(`${parser.place(parser.number)}: ${warning}`);
+  /** Without a first pass, the readers are set at once, because events may have come before. */
+  async #meet(line: MetadataLine): Promise<void> {
+    const { reread, parser } = this.#options;
+    if (reread !== null) return;
+    this.#acls.foresee(line, parser.number);
+    await this.#restrict([{ stream: line.stream, number: parser.number }]);
   }
 
-  /** Whether a line is out of order only because it repeats an event, as joined exports may. */
-  async #isStored({ stream, event, firstRevision }: Line, error: EventLineError): Promise<boolean> {
-    const { exists, revision } = await probe(this.#client, stream, [event.id]);
-    return firstRevision === undefined ? exists && error instanceof RepeatError : revision === firstRevision;
+  #checkOrder(parsed: ParsedEvent): void {
+    const { parser } = this.#options;
+    const warning = this.#order.take(parsed);
+    if (warning !== null) this.#notes.say(`${parser.place(parser.number)}: ${warning}`);
   }
 
   /** Throws if an earlier line has the id for another event, which the store would skip. */
   #isRepeated({ stream, event, revision }: ParsedEvent, number: number): boolean {
     const { id, type, contentType, tags, data, metadata } = event;
-    const version = this.#order.isStrict ? revision : '';
+    const version = this.#order.revisions.isStrict ? revision : '';
     const checksum = crc32([version, type, contentType, crc32(data), crc32(metadata), ...tags].join('\0'));
     const earlier = this.#ids.get(id + stream) ?? this.#dry?.ids.get(id + stream);
     if (earlier === undefined) this.#ids.set(id + stream, { number, checksum });
@@ -300,7 +295,6 @@ class Import {
   async #select(batch: readonly Line[]): Promise<readonly Line[]> {
     const { keepTimes, dryRun, interrupted } = this.#options;
     stopIfInterrupted(interrupted);
-    this.#acls.begin(batch);
     const lines = keepTimes ? batch : await this.#firstRelease.withoutImported(batch, () => this.#count(true));
     const own = lines.filter(({ isDerived }) => !isDerived);
     const asked = dryRun ? lines : own.filter((this.#mayExist ??= await idFilter(this.#client)));
@@ -308,9 +302,7 @@ class Import {
     await this.#checkKnown(asked, answers);
     if (keepTimes) await this.#checkTimes(lines);
     else if (this.#revisions === null) await this.#checkForgotten(lines);
-    const denied = await this.#acls.set(lines.map(({ stream }) => stream));
-    for (const [stream, cause] of denied)
-      this.#refuse(lines.find((line) => line.stream === stream)?.number ?? 0, cause);
+    await this.#restrict(lines);
     if (!dryRun) return asked.length < lines.length ? lines : this.#withoutKnown(lines, answers);
     for (const [at, { exists, refusal }] of answers.entries()) {
       if (refusal === undefined) this.#count(exists, lines[at]);
@@ -318,6 +310,11 @@ class Import {
     }
     for (const stream of new Set(lines.map((line) => line.stream))) this.#dry?.streams.set(stream, true);
     return [];
+  }
+
+  async #restrict(lines: readonly Pick<Line, 'stream' | 'number'>[]): Promise<void> {
+    for (const [stream, cause] of await this.#acls.restrict(lines.map((line) => line.stream)))
+      this.#refuse(lines.find((line) => line.stream === stream)?.number ?? 0, cause);
   }
 
   /** Saves the store a second search. It still gets the last line, to notice if it was replaced. */
@@ -375,9 +372,9 @@ class Import {
     await this.#writer.drain();
     for (const { number, line } of [...this.#empty.splice(0), ...this.#metadata.values()]) {
       stopIfInterrupted(this.#options.interrupted);
-      if ('metadata' in line && this.#acls.isReplaced(line.stream)) continue;
+      const hasEvents = this.#dry?.streams.get(line.stream) === true;
       const applying =
-        'metadata' in line ? applyMetadata(this.#client, line, this.#dry?.streams) : this.#revisions?.leaveEmpty(line);
+        'metadata' in line ? this.#acls.apply(line, number, hasEvents) : this.#revisions?.leaveEmpty(line);
       await applying?.catch((error: unknown) => {
         if (isTemporary(error)) throw error;
         this.#refuse(number, error);
@@ -414,44 +411,14 @@ class Import {
       advice = '; their text may be garbled, so delete their streams or start with a new store';
     if (isCausedBy(error, OrderError))
       advice = '; if they are out of order, delete their streams or start with a new store';
+    if (isCausedBy(error, TimeJumpError)) advice = '; if one of them has a wrong time, start with a new store';
     if (isCausedBy(error, NeedsNewStore) || isCausedBy(error, SavedResultsError)) advice = '';
     const some = `${counted(events, 'event of the file is', 'events of the file are')} in the store${advice}`;
     const stored = events === 0 ? 'this run has imported no event' : some;
-    const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);
-    const isOpen = events > 0 && this.#metadata.values().some(({ line }) => line.metadata.acl !== undefined);
-    const open = isOpen ? ['the imported streams may lack their ACLs until the import is complete'] : [];
+    const changes = events === 0 ? [] : describeChanges(this.#order.times.changes, false);
+    const limitsMore = ({ acl }: MetadataLine['metadata']): boolean => hasLists({ ...acl, read: undefined });
+    const isOpen = events > 0 && this.#metadata.values().some(({ line }) => limitsMore(line.metadata));
+    const open = isOpen ? ['the ACLs of the imported streams may limit only reading until the import is complete'] : [];
     return new CommandFailure([message, stored, ...open, ...changes].join('\n'), exitCode, { cause: error });
   }
-}
-
-/** Whether the error is of this class, or only adds the place in the input to such an error. */
-function isCausedBy(error: unknown, kind: new (...given: never[]) => Error): boolean {
-  return error instanceof Error && [error, error.cause].some((one) => one instanceof kind);
-}
-
-/** Sets the metadata of a line. Idempotent. A tombstone never destroys events of this store. */
-async function applyMetadata(client: GraveyarClient, line: MetadataLine, dry?: ScratchMap<true>): Promise<void> {
-  const { stream, id, metadata, tombstone } = line;
-  if (tombstone) {
-    const found = await client
-      .readStream(stream, { limit: 1 })
-      .toArray()
-      .catch((error: unknown) => error);
-    if (found instanceof StreamTombstonedError) return;
-    if (Array.isArray(found) || dry?.get(stream) === true) {
-      const advice = 'to close it, use `graveyar stream delete --tombstone`; to keep it, delete the line';
-      throw new CommandFailure(
-        `stream "${stream}" is tombstoned in the file, but exists here; ${advice}`,
-        EXIT.conflict,
-      );
-    }
-    if (!(found instanceof StreamNotFoundError)) throw found;
-  }
-  if (dry !== undefined) {
-    const { refusal } = await probe(client, stream, [id]);
-    if (refusal instanceof StreamTombstonedError) throw refusal;
-    return;
-  }
-  if (!tombstone || metadata.acl !== undefined) await client.setStreamMetadata(stream, metadata, { id });
-  if (tombstone) await client.deleteStream(stream, { tombstone, expectedVersion: 'no-stream' });
 }

@@ -55,7 +55,7 @@ export async function compareKnown<T extends Line>(
       for await (const stored of client.readStream(stream, { from, limit: Math.max(...revisions) - from + 1 })) {
         for (const { line } of stored.erased ? [] : (byId.get(stored.id) ?? [])) {
           // An import changes only the links of an export.
-          const isVerbatim = line.revision === undefined && line.linkTarget === undefined;
+          const isVerbatim = (line.revision ?? stored.erasedFields) === undefined && line.linkTarget === undefined;
           const hasOtherData = isVerbatim && Buffer.compare(line.event.data, stored.data) !== 0;
           compared.set(line, differenceOf(line.event, stored) ?? (hasOtherData ? 'data' : null));
         }

@@ -7,7 +7,7 @@
  */
 import type { GraveyarClient, ReadLimits } from '../client/index.ts';
 import type { RecordedEvent } from '../domain/event.ts';
-import { metadataStreamOf } from '../domain/removal/stream-metadata.ts';
+import { METADATA_EVENT_TYPE } from '../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../domain/system-events.ts';
 import { parseObject } from '../lib/text/raw-members.ts';
 import { readNewest } from './read-streams.ts';
@@ -26,7 +26,7 @@ export async function* lateMetadata(
   position: number,
   limits: ReadLimits,
 ): AsyncGenerator<RecordedEvent, void, undefined> {
-  const filter = { kind: 'stream-prefix', prefix: metadataStreamOf('') } as const;
+  const filter = { kind: 'query', query: { items: [{ types: [METADATA_EVENT_TYPE], tags: [] }] } } as const;
   for (let from = position, round = 0; round < ROUNDS_MAX; round++) {
     const end = ((await lastPosition(client, limits)) ?? -1) + 1;
     if (end <= from) return;
@@ -38,9 +38,9 @@ export async function* lateMetadata(
   }
 }
 
-/** Whether an export wrote the line for late metadata, or for an empty stream. */
+/** Whether an export wrote the line for late metadata, an ACL or an empty stream. */
 export function isLateLine(line: string): boolean {
-  const { streamMetadata, revision, position, nextRevision } = parseObject(line) ?? {};
-  if (nextRevision !== undefined) return true;
+  const { streamMetadata, revision, position, nextRevision, onlyAcl } = parseObject(line) ?? {};
+  if ((nextRevision ?? onlyAcl) !== undefined) return true;
   return streamMetadata !== undefined && revision !== undefined && position === undefined;
 }

@@ -4,7 +4,8 @@
  *
  * {"stream":"sensor-7","id":"…","streamMetadata":{"maxCount":1000,"custom":{"owner":"ann"}}}
  *
- * A truncation is not part of it: the file lacks the removed events.
+ * A truncation is not part of it: the file lacks the removed events. With `"onlyAcl":true`, the
+ * line has nothing but an ACL, and leaves the other metadata of the stream as it is.
  */
 import { InvalidArgumentError } from '../client/index.ts';
 import { metadataMessage } from '../client/stream-metadata.ts';
@@ -22,6 +23,7 @@ import { parseExactJson } from '../lib/text/exact-json.ts';
 import { parseObject } from '../lib/text/raw-members.ts';
 import { EventLineError } from './event-line.ts';
 import type { IdOfLine } from './event-line.ts';
+import { derivedId } from './line-ids.ts';
 
 /** The metadata that a line sets. */
 export interface MetadataLine {
@@ -30,6 +32,7 @@ export interface MetadataLine {
   readonly id: string;
   readonly metadata: LineMetadata;
   readonly tombstone: boolean;
+  readonly onlyAcl?: boolean;
   readonly rebuild?: RebuildFacts;
 }
 
@@ -44,6 +47,8 @@ export interface RebuildFacts extends StoreIdentity {
   readonly hasHoles?: boolean;
   /** The position from which the file undoes removals. Files before 0.8.0 end here. */
   readonly since?: number;
+  /** The names that every list of the stream's readers has had since then. */
+  readonly readers?: readonly string[] | undefined;
   readonly completesUndo?: boolean;
   readonly isWrittenSince?: boolean;
   readonly isOrderUnsure?: boolean;
@@ -54,7 +59,17 @@ interface LineMetadata extends GivenFields {
   readonly custom?: Readonly<Record<string, unknown>>;
 }
 
-const KEYS = new Set(['stream', 'id', 'revision', 'position', 'createdAt', 'streamMetadata', 'tombstone', 'rebuild']);
+const KEYS = new Set([
+  'stream',
+  'id',
+  'revision',
+  'position',
+  'createdAt',
+  'streamMetadata',
+  'tombstone',
+  'onlyAcl',
+  'rebuild',
+]);
 const METADATA_KEYS = new Set([...FIELD_NAMES.filter((name) => METADATA_FIELDS[name].isExported), 'acl', 'custom']);
 
 /**
@@ -82,6 +97,12 @@ export function formatMetadataLine(event: RecordedEvent, { late = false } = {}):
     streamMetadata,
     ...(tombstone && !late ? { tombstone } : {}),
   });
+}
+
+/** The line for the ACL that this revision of a stream's metadata has, without a newline. */
+export function formatAclLine(stream: string, acl: LineMetadata['acl'], revision: number | null): string {
+  const id = derivedId(JSON.stringify([stream, revision, acl]));
+  return JSON.stringify({ stream, id, streamMetadata: { acl }, onlyAcl: true });
 }
 
 /** The members of a document that mean the same in another store: all but the truncation. */
@@ -118,11 +139,21 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
     writeDocument({ ...metadata, custom: metadata.custom === undefined ? '' : JSON.stringify(metadata.custom) });
     const given =
       id === undefined ? idOfLine(stream, line) : validateEventId(typeof id === 'string' ? id : '', () => '"id"');
-    return { stream, id: given, metadata, tombstone, ...(rebuild !== undefined && { rebuild: factsOf(rebuild) }) };
+    const optional = {
+      ...(hasOnlyAcl(members) && { onlyAcl: true }),
+      ...(rebuild !== undefined && { rebuild: factsOf(rebuild) }),
+    };
+    return { stream, id: given, metadata, tombstone, ...optional };
   } catch (error) {
     if (isStoreError(error) || error instanceof InvalidArgumentError) throw new EventLineError(error.message);
     throw error;
   }
+}
+
+function hasOnlyAcl({ onlyAcl, tombstone, streamMetadata }: Record<string, unknown>): boolean {
+  if (onlyAcl === undefined) return false;
+  if (onlyAcl === true && tombstone !== true && Object.keys(streamMetadata ?? {}).join() === 'acl') return true;
+  throw new EventLineError('"onlyAcl" must be true, in a line that has an "acl" and no other metadata');
 }
 
 function factsOf(value: unknown): RebuildFacts {

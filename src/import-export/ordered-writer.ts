@@ -5,6 +5,7 @@
  * Invariant: one call is in flight, and the server ends it at the first refused event. So after any
  * failure, the store has all events up to some point, and no later one.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { InvalidArgumentError } from '../client/index.ts';
 import type { AppendResult, GraveyarClient } from '../client/index.ts';
 import { hasContent } from '../domain/event.ts';
@@ -54,7 +55,7 @@ export interface WriterHooks<T> {
   refused(item: T, cause: unknown): Error | null;
 }
 
-/** Consecutive events of one stream and time, of which all or none are erased. */
+/** Consecutive events of one stream and time, which have all lost the same. */
 interface Part {
   readonly streamId: string;
   readonly events: ProposedEvent[];
@@ -62,6 +63,7 @@ interface Part {
   readonly firstRevision: number | undefined;
   readonly expectedVersion: number | 'any';
   readonly erased: boolean;
+  readonly erasedFields: ProposedEvent['erasedFields'];
 }
 
 /** The store has given out a position for the second time. */
@@ -184,8 +186,19 @@ function partsOf(items: readonly ImportedEvent[]): Part[] {
     // No import destroys, so a line that has content keeps it.
     const erased = 'erased' in event && event.erased === true && !hasContent(event);
     const isAlike = last?.streamId === stream && last.createdAt === createdAt && last.erased === erased;
-    if (isAlike && firstRevision === next) last.events.push(event);
-    else parts.push({ streamId: stream, events: [event], createdAt, firstRevision, expectedVersion, erased });
+    const { erasedFields } = event;
+    if (isAlike && firstRevision === next && isDeepStrictEqual(last.erasedFields, erasedFields))
+      last.events.push(event);
+    else
+      parts.push({
+        streamId: stream,
+        events: [event],
+        createdAt,
+        firstRevision,
+        expectedVersion,
+        erased,
+        erasedFields,
+      });
   }
   return parts;
 }

@@ -5,16 +5,25 @@
 import { hasContent } from '../domain/event.ts';
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
 import { LINK_TYPE, linkTarget } from '../domain/query/derived-stream.ts';
+import { afterLoss } from '../domain/removal/erase-fields.ts';
+import { joinFields } from '../domain/removal/erased-fields.ts';
 
 /** The member as `withOriginalTime` writes it. */
 const ORIGINAL_TIME = /^(\s*\{)"originalCreatedAt":"[^"]*",?/;
 
 /**
  * Returns the name of the first field that differs, or null. It is null for an erased stored event,
- * which cannot be compared, and `erased` if only the line is erased. Times are not compared.
+ * which cannot be compared, and `erased` if only the line has lost content. Times and erased fields
+ * are not compared.
  */
-export function differenceOf(line: ProposedEvent, stored: RecordedEvent): string | null {
-  if (stored.erased === true) return null;
+export function differenceOf(given: ProposedEvent, kept: RecordedEvent): string | null {
+  if (kept.erased === true) return null;
+  const lost = (given.erasedFields ?? kept.erasedFields) && joinFields(given.erasedFields, kept.erasedFields);
+  const [line, stored] = [afterLoss(given, lost ?? false), afterLoss(kept, lost ?? false)];
+  return contentDifference(line, stored) ?? (stored === kept ? null : 'erased');
+}
+
+function contentDifference(line: ProposedEvent, stored: RecordedEvent): string | null {
   if (line.type !== stored.type) return 'type';
   if ('erased' in line && line.erased === true && !hasContent(line)) return 'erased';
   if (Buffer.compare(line.data, stored.data) !== 0 && !linkToOneStream(line, stored)) return 'data';

@@ -16,7 +16,8 @@ const NOTES = {
   changed: 'streams changed during the export, and the file may lack the change; export again, or use --resume',
   hidden: 'the file misses the erasures and deletions of streams that this user may no longer read',
   reserved: 'streams of release 5c81a1b have names that are now reserved; rename them in the file before an import',
-  open: 'other users can read imported events before their stream has its ACL, unless you stop their applications and webhooks',
+  closed:
+    'an import leaves a stream only to administrators if this user may not read its ACL; export with the action "backup" to keep it open',
 } as const;
 
 /** The notes of one export or import. */

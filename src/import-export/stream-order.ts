@@ -1,8 +1,8 @@
 /**
  * Checks that the lines of each stream come in the order of their revisions in the source.
  *
- * A column called `revision` may also be the version of a schema, which repeats and goes back. So
- * the check is strict only if the user has said what the column means.
+ * A revision must never go back. A column called `revision` may also be the version of a schema, so
+ * it may stay the same, unless the user has said what the column means.
  *
  * Invariant: memory has only the newest run of consecutive revisions, and only of some streams.
  */
@@ -26,8 +26,7 @@ export class StreamOrder {
   readonly #select = this.database.prepare(FIND);
   readonly #insert = this.database.prepare('REPLACE INTO runs VALUES (?, ?, ?)');
   readonly #newest = new Map<string, Run>();
-  /** Whether a warning was given, for a repeated revision (true) and for another one (false). */
-  readonly #warned = new Set<boolean>();
+  #hasWarned = false;
   readonly isStrict: boolean;
   readonly #streamsMax: number;
 
@@ -38,7 +37,7 @@ export class StreamOrder {
 
   /**
    * Takes the next revision of a stream, and may return a warning. Throws {@link OrderError} if it
-   * goes back before any stream has repeated a revision, or if the check is strict.
+   * goes back, or if it stays the same and the check is strict.
    */
   take(stream: string, revision: number): string | null {
     const [first, last] = this.#newest.get(stream) ?? this.#find(stream, Infinity) ?? [revision, revision - 1];
@@ -53,10 +52,9 @@ export class StreamOrder {
     const isRepeated = revision >= first || revision <= (this.#find(stream, revision)?.[1] ?? -Infinity);
     const step = isRepeated ? `repeats revision ${revision}` : `goes back from revision ${last} to ${revision}`;
     const problem = `stream ${JSON.stringify(stream)} ${step}; ${ADVICE}${this.isStrict ? '' : `; ${IGNORE}`}`;
-    if (this.isStrict && isRepeated) throw new RepeatError(problem);
-    if (!isRepeated && !this.#warned.has(true)) throw new OrderError(problem);
-    if (this.#warned.has(isRepeated)) return null;
-    this.#warned.add(isRepeated);
+    if (this.isStrict || revision < last) throw isRepeated ? new RepeatError(problem) : new OrderError(problem);
+    if (this.#hasWarned) return null;
+    this.#hasWarned = true;
     return problem;
   }
 

@@ -1,7 +1,9 @@
 /**
  * The work of an import that falls into the downtime: metadata, deletions and the take-over.
  */
-import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { isParkedStream } from '../../domain/consumer-group.ts';
+import { commonLists } from '../../domain/removal/acl-lists.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { stopIfInterrupted } from '../../exit/failure.ts';
 import { originOf } from '../../jobs/projections/erasing/clearing.ts';
 import { counted } from '../../lib/text/quantities.ts';
@@ -84,7 +86,10 @@ export async function lastStep(
     streamName: (name) => (exclude.has(name) ? null : fitName(name)),
     copyMetadata: async (last) => {
       const { metadata } = await planStream({ ...move, aclNames, findings, rights }, last.streamId, last);
-      if (metadata !== null && !dryRun) await client.setStreamMetadata(last.streamId, metadata);
+      if (metadata === null || dryRun) return;
+      // The users of this store may have restricted the stream.
+      const own = isInUse ? (await client.streamMetadata(last.streamId)).metadata.acl : undefined;
+      await client.setStreamMetadata(last.streamId, { ...metadata, acl: commonLists(own, metadata.acl) });
     },
     progress: () => {
       stopIfInterrupted(move.interrupted);
@@ -132,9 +137,11 @@ function withUserPositions({ source, ledger }: MoveContext): TakeOverContext['so
   };
 }
 
-/** Ignores the erasures by which projections drop their own states. */
+/** Ignores the erasures by which projections drop their own states, and those of parked reasons. */
 async function hasErasures({ client }: TakeOverContext): Promise<boolean> {
-  for await (const erasure of existing(client.readStream(ERASURES_STREAM))) if (originOf(erasure) === null) return true;
+  for await (const erasure of existing(client.readStream(ERASURES_STREAM))) {
+    if (originOf(erasure) === null && !isParkedStream(decodeErasure(erasure.data)?.streamId ?? '')) return true;
+  }
   return false;
 }
 

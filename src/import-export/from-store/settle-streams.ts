@@ -7,6 +7,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { PermissionDeniedError, WrongExpectedVersionError } from '../../client/index.ts';
 import type { GraveyarClient, StreamMetadata } from '../../client/index.ts';
+import { commonLists } from '../../domain/removal/acl-lists.ts';
 import { stopIfInterrupted } from '../../exit/failure.ts';
 import { forEachConcurrently } from '../../lib/flow/for-each-concurrently.ts';
 import { stringifyWithDigits } from '../../lib/text/exact-json.ts';
@@ -102,9 +103,11 @@ async function apply(
   // Only a graveyar_db as the source drops the last event of a stream from `$all`.
   if (plan.state === 'found' && plan.last === null && !isInUse) await advance(client, name, plan.lastRevision);
   const stored = await client.streamMetadata(name);
-  const metadata: StreamMetadata = isInUse ? { ...(plan.metadata.acl && { acl: plan.metadata.acl }) } : plan.metadata;
+  // An application that has appended here may also have restricted the stream.
+  const acl = commonLists(stored.metadata.acl, plan.metadata.acl);
+  const metadata: StreamMetadata = isInUse ? { acl } : plan.metadata;
   const isSet = isSame(stored.metadata, metadata) && stored.metadata.truncateBefore === metadata.truncateBefore;
-  if (!isSet) await client.setStreamMetadata(name, metadata);
+  if (!isSet) await client.setStreamMetadata(name, { acl: {}, ...metadata });
   if (!plan.deletes || isInUse || stored.deleted) return outcome;
   if (state === 'missing') return 'renumbered';
   await client.deleteStream(name, { expectedVersion: event?.revision ?? 'any' });
@@ -159,7 +162,7 @@ function span(first: Edge['event'], last: Edge['event']): string {
 /** Ignores the truncation, because the store shows that only as far as it took effect. */
 function isSame(stored: StreamMetadata, wanted: StreamMetadata): boolean {
   const plain = ({ custom = {}, ...rules }: StreamMetadata): unknown => [
-    { ...rules, truncateBefore: 0 },
+    { acl: {}, ...rules, truncateBefore: 0 },
     stringifyWithDigits(custom),
   ];
   return isDeepStrictEqual(plain(stored), plain(wanted));

@@ -165,9 +165,17 @@ export class SourceFollower {
   async #copy(original: SourceEvent): Promise<void> {
     const event = this.#fit(original);
     if (event === null) return;
-    if (!isAfter(event.sourcePosition, this.#lastStored)) this.existing += 1;
+    const isNew = isAfter(event.sourcePosition, this.#lastStored);
+    if (!isNew) this.existing += 1;
     else if (this.events === this.existing) await this.#prepareFor(event);
-    await this.#sink.add(event, original.streamId, this.#times.next(event.createdAt, placeOf(event)));
+    const createdAt = this.#times.next(event.createdAt, placeOf(event));
+    const jump = isNew && !this.#move.originalTimes ? this.#times.describeJump() : null;
+    if (jump !== null) {
+      const refusal = `${placeOf(event)}: ${jump}; to accept that, move into a new store with --original-times`;
+      if (!this.#move.dryRun) throw new CommandFailure(refusal);
+      this.refusals.add(refusal);
+    }
+    await this.#sink.add(event, original.streamId, createdAt);
     this.#output.add(original);
     this.#copied = original;
     this.events += 1;

@@ -2,7 +2,7 @@
  * Turns a row of a table into a line of our own format. Values pass as text, so no number or
  * whitespace changes. It does no I/O.
  *
- * Invariant: ids are derived from the result, so the result for a row must never change.
+ * Invariant: ids are derived from the result, or from `idText`. So for a row, that never changes.
  */
 import { RESULT_COLUMNS } from '../../domain/query/result-columns.ts';
 import { EXIT } from '../../exit/exit-code.ts';
@@ -57,7 +57,18 @@ interface Layout {
 }
 
 const PAYLOADS = ['data', 'metadata'].flatMap((name) => [name, `${name}Text`, `${name}Base64`, `${name}Hex`]);
-const FIELDS = ['stream', 'type', 'id', 'createdAt', ...PAYLOADS, 'contentType', 'tags', 'erased', 'revision'];
+const FIELDS = [
+  'stream',
+  'type',
+  'id',
+  'createdAt',
+  ...PAYLOADS,
+  'contentType',
+  'tags',
+  'erased',
+  'erasedFields',
+  'revision',
+];
 /** Every event needs these fields, and no erasure removes them. */
 const NAMES = ['stream', 'type'];
 /** An export writes these columns, so a table may have them although no field takes them. */
@@ -81,6 +92,7 @@ export class SavedResultsError extends EventLineError {
 }
 
 const isEmpty = (raw: string): boolean => raw === 'null' || raw === '""';
+const objectOrText = (text: string): string => JSON.stringify(parseObject(text) ?? text);
 const quoted = (text: string): string => JSON.stringify(text);
 /**
  * Returns the part of an event that a field fills. For example, `dataText` and `dataBase64` both
@@ -101,6 +113,8 @@ export class Columns {
   readonly mapsRevision: boolean;
   /** The revision of the last row. It is no part of the line, because that would change the ids. */
   revision: number | undefined;
+  /** The last line with the spaces around the header's names, if its data has such keys. */
+  idText: string | undefined;
   /** The columns that were left out, as text for a message. */
   ignored = '';
   /** Whether a payload was a JSON string that itself holds a JSON object. */
@@ -142,6 +156,22 @@ export class Columns {
       this.#mapped.set(field, column);
     }
     this.mapsRevision = this.#mapped.has('revision');
+  }
+
+  /** Whether the header of CSV has shown that no revision will be read. */
+  get lacksRevisions(): boolean {
+    return this.#flags.ignoreRevisions === true || (this.#last !== null && this.#last.revision === undefined);
+  }
+
+  /** Whether a row of CSV names all the columns that the fields need. */
+  isHeader(names: readonly string[]): boolean {
+    try {
+      this.#fieldsOf(names, '');
+      return true;
+    } catch (error) {
+      if (error instanceof EventLineError) return false;
+      throw error;
+    }
   }
 
   /** Checks the header of CSV. Throws EventLineError, with `hint` if a column is missing. */
@@ -197,13 +227,21 @@ export class Columns {
     if (!isText) parseLineObject(row);
     const { dataFrom, type } = this.#flags;
     const cells = rawChildren(row, Infinity);
-    const { fields, revision, tags, taken } = this.#layoutOf(cells.map(([name]) => JSON.parse(name ?? '') as string));
+    const given = cells.map(([name]) => JSON.parse(name ?? '') as string);
+    const names = isText ? given.map((name) => name.trim()) : given;
+    const { fields, revision, tags, taken } = this.#layoutOf(names);
     this.revision = revision && this.#revisionOf(cells[revision.at]?.[1] ?? 'null', revision);
     const members = new Map<string, string>(type === undefined ? [] : [['type', quoted(type)]]);
-    if (dataFrom !== undefined) {
-      const kept = cells.filter(([, raw], at) => (dataFrom === 'row' || !taken.has(at)) && !(isText && isEmpty(raw)));
-      this.#add(members, 'data', `{${kept.map((cell) => cell.join(':')).join(',')}}`, false);
-    }
+    const isKept = ([, raw]: (typeof cells)[number], at: number): boolean =>
+      (dataFrom === 'row' || !taken.has(at)) && !(isText && isEmpty(raw));
+    const dataOf = (all: typeof cells): string =>
+      `{${all
+        .filter(isKept)
+        .map((cell) => cell.join(':'))
+        .join(',')}}`;
+    const hasSpaces = names.some((name, at) => name !== given[at]);
+    const trimmed: typeof cells = hasSpaces ? cells.map(([, raw], at) => [quoted(names[at] ?? ''), raw]) : cells;
+    if (dataFrom !== undefined) this.#add(members, 'data', dataOf(trimmed), false);
     for (const [field, { at, path }] of fields) {
       const cell = cells[at]?.[1] ?? 'null';
       if (path === undefined) this.#add(members, field, cell, isText);
@@ -216,13 +254,16 @@ export class Columns {
       const own: unknown = JSON.parse(members.get('tags') ?? '[]');
       members.set('tags', JSON.stringify([...new Set([own ?? [], added].flat())]));
     }
-    return `{${Array.from(members, ([field, value]) => `"${field}":${value}`).join(',')}}`;
+    const line = textOf(members);
+    if (dataFrom !== undefined && hasSpaces) this.idText = textOf(members.set('dataText', quoted(dataOf(cells))));
+    return line;
   }
 
   #revisionOf(cell: string, { path = '' }: Location): number | undefined {
     if (this.#flags.ignoreRevisions === true || isEmpty(cell)) return undefined;
     const raw = nestedValue(cell, path);
-    const [, digits] = /^"? *(-?\d{1,15}) *"?$/.exec(raw) ?? [];
+    // A data frame writes 12 as 12.0 if its column has an empty cell.
+    const [, digits] = /^"? *(-?\d{1,15})(?:\.0+)? *"?$/.exec(raw.normalize('NFKC')) ?? [];
     if (digits !== undefined) return Number(digits);
     if (this.mapsRevision && !isEmpty(raw))
       throw new EventLineError('"revision" must be an integer of at most 15 digits');
@@ -268,6 +309,7 @@ export class Columns {
     } else if (field === 'tags') members.set(field, tagsOf(text));
     else if (field === 'stream' && text !== '') members.set(field, quoted(this.streamPrefix + text));
     else if (field === 'erased') members.set(field, String(/^t(rue)?$/i.test(text)));
+    else if (field === 'erasedFields') members.set(field, objectOrText(text));
     else if (!PAYLOADS.includes(field)) members.set(field, quoted(text));
     else this.#addPayload(members, field, text, isText ? text : raw);
   }
@@ -290,10 +332,17 @@ export class Columns {
   }
 }
 
+function textOf(members: ReadonlyMap<string, string>): string {
+  return `{${Array.from(members, ([field, value]) => `"${field}":${value}`).join(',')}}`;
+}
+
 function indexOf(names: readonly string[], name: string): number {
   // PostgreSQL turns unquoted names into lower case.
   const lower = name.toLowerCase();
-  return names.includes(name) ? names.indexOf(name) : names.findIndex((one) => one.toLowerCase() === lower);
+  if (names.includes(name)) return names.indexOf(name);
+  const at = names.findIndex((one) => one.toLowerCase() === lower);
+  // The names of a header lose the spaces around them.
+  return at < 0 && name !== name.trim() ? indexOf(names, name.trim()) : at;
 }
 
 function locationOf(names: readonly string[], column: string): Location | null {

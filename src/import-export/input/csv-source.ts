@@ -9,7 +9,7 @@ import { CommandFailure } from '../../exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { EventLineError } from '../event-line.ts';
 import { SAVED_RESULTS } from './columns.ts';
-import type { InputOptions } from './columns.ts';
+import type { Columns, InputOptions } from './columns.ts';
 import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
 import { spaceFilter, trimEnd } from './csv-spaces.ts';
 import { LINE_BYTES_MAX } from './line-source.ts';
@@ -19,7 +19,9 @@ import { TotalsRow } from './totals-row.ts';
 /** The cells are in Latin-1, so that invalid UTF-8 is found and not replaced. */
 type Row = readonly (string | null)[];
 
-const NO_HEADER = 'the first row must name the columns: delete any title above it, or export with HEADER';
+/** A title may have this many rows above the header. */
+const TITLE_ROWS_MAX = 20;
+const NO_HEADER = 'a header must name the columns, with only a title above it; in PostgreSQL, export with HEADER';
 const QUOTES = 'a value with a quote must be enclosed in quotes, and its own quotes must be doubled';
 const MAY_BE_CUT =
   'the last row has no line end; if the input was cut off, its last value is incomplete, and a second import does not correct it';
@@ -40,7 +42,7 @@ export async function* readTable(
   options: InputOptions,
 ): AsyncGenerator<LineBatch, void, undefined> {
   const isCopy = options.format === 'copy-text';
-  const delimiter = declared ?? /[,;\t|]/.exec(head.replaceAll(/"[^"]*"/g, ''))?.[0] ?? ',';
+  const delimiter = declared ?? delimiterOf(head, options.columns);
   const mayBeCopy = delimiter === '\t' && (options.format ?? declared) === undefined;
   const table = new Table(options, mayBeCopy, declared !== undefined);
   const rows: Row[] = [];
@@ -93,6 +95,7 @@ export async function* readTable(
     yield* taken(await new Promise((resolve) => void parser.write(filter?.(bytes) ?? bytes, resolve)));
   }
   yield* taken(await new Promise((resolve) => void parser.end((error?: unknown) => resolve(error))));
+  table.end();
   // CSV with other delimiters than tabs is common and may have backslashes, so it is not refused.
   if (options.format === undefined && !hasQuotes && typeof table.escapedAt === 'number') {
     yield {
@@ -106,6 +109,16 @@ export async function* readTable(
   if (endsWithinRow) yield { lines: [], bytesRead, note: MAY_BE_CUT };
 }
 
+/** Returns the first delimiter of the header, because a title above it may have another one. */
+function delimiterOf(head: string, columns: Columns): string {
+  const firstIn = (text: string): string | undefined => /[,;\t|]/.exec(text.replaceAll(/"[^"]*"/g, ''))?.[0];
+  const namesIn = (line: string): string[] =>
+    line.split(firstIn(line) ?? '\n').map((name) => name.replaceAll('"', '').trim());
+  const lines = head.split(/[\r\n]+/);
+  const at = lines.findIndex((line) => columns.isHeader(namesIn(line)));
+  return firstIn(at > 0 ? (lines[at] ?? '') : head) ?? ',';
+}
+
 /** PostgreSQL writes NULL as `\N`, and never writes an octal escape. */
 function isLikeMysql(row: Row, text: string): boolean {
   return row.includes('NULL') || /\\0[0-7]/.test(text.replaceAll('\\\\', ''));
@@ -117,6 +130,9 @@ class Table {
   /** Whether the next row is the line that names the delimiter. */
   #skipsRow: boolean;
   #header: readonly string[] | null = null;
+  /** The rows before the header. */
+  readonly #title: { readonly line: number; readonly names: readonly string[] }[] = [];
+  #hasPaddedHeader = false;
   readonly #totals = new TotalsRow();
   #paddedAt: number | null = null;
   #mysqlAt: number | null = null;
@@ -136,9 +152,12 @@ class Table {
   /** Yields what the rows so far may hold against the user's intention. */
   *notes(): Generator<string, void, undefined> {
     if (this.#options.columns.isSavedResults) yield SAVED_RESULTS;
+    const [title] = this.#title;
+    if (title !== undefined)
+      yield `${counted(this.#title.length, 'row')} above the header, from line ${title.line} on, counted as a title`;
     if (this.#paddedAt !== null) {
       const again = 'rows that are already imported are not corrected, and may be appended again';
-      yield `names or values keep the spaces around them, as in line ${this.#paddedAt}; ${TRIM}, but ${again}`;
+      yield `values keep the spaces around them, as in line ${this.#paddedAt}; ${TRIM}, but ${again}`;
     }
     if (this.#mysqlAt !== null) yield `line ${this.#mysqlAt} ${MYSQL}`;
     const { line } = this.#totals;
@@ -158,11 +177,11 @@ class Table {
       }
       this.line += all.split('\n').length;
       if (/^[ \t]*$/.test(all) || all === END_OF_COPY) return '';
-      if (this.padded.has(row)) this.#paddedAt ??= line;
+      if (this.#header !== null && this.padded.has(row)) this.#paddedAt ??= line;
       if (this.#options.format === 'copy-text' && isLikeMysql(row, all)) this.#mysqlAt ??= line;
       if (this.#header !== null) this.#totals.take(row, line);
       try {
-        return this.#convert(row.map(this.#decode));
+        return this.#convert(row.map(this.#decode), line, this.padded.has(row));
       } catch (error) {
         if (!(error instanceof EventLineError)) throw error;
         if (this.#header === null) throw new CommandFailure(`line ${line}: ${error.message}`);
@@ -173,22 +192,50 @@ class Table {
     return { lines, numbers, problems, bytesRead, cells: 'text' };
   }
 
-  #convert(cells: Row): string {
+  /** Throws if no row was the header. */
+  end(): void {
+    if (this.#header === null) this.#refuseTitle();
+  }
+
+  /** The widest row is most likely meant as the header, so the error names what that row lacks. */
+  #refuseTitle(): void {
+    const [widest] = this.#title.toSorted((a, b) => b.names.length - a.names.length);
+    try {
+      if (widest !== undefined) this.#options.columns.checkHeader(widest.names, `; ${NO_HEADER}`);
+    } catch (error) {
+      throw error instanceof EventLineError ? new CommandFailure(`line ${widest?.line}: ${error.message}`) : error;
+    }
+  }
+
+  #takeHeader(cells: Row, line: number, isPadded: boolean): void {
+    const { columns } = this.#options;
+    const all = cells.map((name) => name ?? '');
+    const names = all.map((name) => name.trim()).filter(Boolean);
+    if (!columns.isHeader(names)) {
+      if (this.#title.push({ line, names }) > TITLE_ROWS_MAX) this.#refuseTitle();
+      return;
+    }
+    // A row that fills all columns is no title, but an event whose header has been sorted away.
+    if (this.#title.some((row) => row.names.length >= Math.max(2, names.length))) this.#refuseTitle();
+    columns.checkHeader(names, '');
+    this.#header = all;
+    // With --data-from, values keep their spaces, and get a note.
+    this.#hasPaddedHeader = isPadded && !columns.keepsAll;
+  }
+
+  #convert(cells: Row, line: number, isPadded: boolean): string {
     if (this.#skipsRow) {
       this.#skipsRow = false;
       return '';
     }
     const header = this.#header;
     if (header === null) {
-      const names = cells.map((name) => name ?? '');
-      const padded = names.find((name) => name !== name.trim());
-      if (padded !== undefined && !this.#options.columns.keepsAll) {
-        throw new EventLineError(`"${padded}" has spaces around it, which count in CSV: ${TRIM}; ${NO_HEADER}`);
-      }
-      this.#options.columns.checkHeader(names.filter(Boolean), `; ${this.#paddedAt === null ? NO_HEADER : TRIM}`);
-      this.#header = names;
+      this.#takeHeader(cells, line, isPadded);
       return '';
     }
+    // If the header has such spaces too, they may be the file's layout, or a part of the value.
+    if (isPadded && this.#hasPaddedHeader)
+      throw new EventLineError(`a value has spaces around it: ${TRIM}; to keep them, remove those of the header`);
     // Spreadsheets add empty cells. In the text format, such a cell follows an escaped delimiter.
     const hasMore = cells.slice(header.length).some((cell) => Boolean(cell) || this.#options.format === 'copy-text');
     const hasFewer = cells.length <= header.findLastIndex(Boolean) && !this.#options.columns.allowsShortRows;

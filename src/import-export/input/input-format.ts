@@ -30,8 +30,15 @@ const SEP_LINE = /^("?)sep=([\t -!#-~])\1\2*[\r\n]/i;
 /** Other compressed formats, by their first bytes. */
 const PACKED = { '504b0304': 'a ZIP archive', '28b52ffd': 'zstd', '425a68': 'bzip2', fd377a585a: 'xz' };
 
-/** Waits for the first bytes. Rejects with a CommandFailure that names a form that is not read. */
-export async function openInput(source: Bytes, options: InputOptions): Promise<ImportInput> {
+/**
+ * Waits for the first bytes. Rejects with a CommandFailure that names a form that is not read. If
+ * the input is JSON, which may have ACLs, `hold` gets its unpacked bytes, and returns them again.
+ */
+export async function openInput(
+  source: Bytes,
+  options: InputOptions,
+  hold?: (bytes: Bytes) => Promise<Bytes>,
+): Promise<ImportInput> {
   let { head, bytes } = await peek(source);
   const begins = (hex: string): boolean => head.toString('hex', 0, 8).startsWith(hex);
   const isGzip = begins('1f8b');
@@ -42,24 +49,24 @@ export async function openInput(source: Bytes, options: InputOptions): Promise<I
   if (isUtf16) ({ head, bytes } = await peek(fromUtf16(bytes, begins('fffe') ? 'utf-16le' : 'utf-16be')));
   const text = head.toString('utf8', 0, HEAD_BYTES).trimStart();
   const isPlain = !isGzip && !isUtf16;
-  const isCopy = options.format === 'copy-text';
-  if (options.array !== undefined) {
-    const elements = readElements(nestedArray(bytes, options.array));
-    return { batches: options.columns.isGiven ? asRows(elements) : elements, isGzip, isPlain: false };
-  }
   const declared = SEP_LINE.exec(text)?.[2];
-  if (options.format === 'csv' || declared !== undefined || hasHeader(text, options)) {
+  if (options.array === undefined && (options.format === 'csv' || declared !== undefined || hasHeader(text, options))) {
     const { readTable } = await import('./csv-source.ts');
     return { batches: readTable(bytes, { head: text, declared }, options), isGzip, isPlain };
   }
-  if (isCopy || options.columns.isGiven) {
-    const read = isCopy || text.startsWith('[') ? readElements : readRows;
-    const rows = read(isCopy ? unescapeChunks(bytes) : bytes);
-    return { batches: asRows(rows), isGzip, isPlain };
+  const batches = readJson((await hold?.(bytes)) ?? bytes, text, options);
+  return { batches, isGzip, isPlain: isPlain && options.array === undefined };
+}
+
+function readJson(bytes: Bytes, text: string, { array, format, columns }: InputOptions): AsyncIterable<LineBatch> {
+  if (array !== undefined) {
+    const elements = readElements(nestedArray(bytes, array));
+    return columns.isGiven ? asRows(elements) : elements;
   }
+  if (format === 'copy-text') return asRows(readElements(unescapeChunks(bytes)));
+  if (columns.isGiven) return asRows(text.startsWith('[') ? readElements(bytes) : readRows(bytes));
   // An array, objects that are indented over several lines, or lines that end with a bare CR.
-  const hasElements = /^(\[|\{\s*\n|[^\n]*\}\r+\{)/.test(text);
-  return { batches: hasElements ? readElements(bytes) : readLines(bytes), isGzip, isPlain };
+  return /^(\[|\{\s*\n|[^\n]*\}\r+\{)/.test(text) ? readElements(bytes) : readLines(bytes);
 }
 
 function hasHeader(text: string, { columns }: InputOptions): boolean {

@@ -102,6 +102,10 @@ export class LineParser {
     return notes;
   }
 
+  get lacksRevisions(): boolean {
+    return this.#columns.lacksRevisions;
+  }
+
   /** Names a line in a message. */
   place(number: number): string {
     return `${this.#unit} ${number}`;
@@ -179,7 +183,7 @@ export class LineParser {
 
   readonly #idOfLine = (stream: string, text: string): string => {
     this.#isDerived = true;
-    return this.#ids.next(stream, text);
+    return this.#ids.next(stream, this.#columns.idText ?? text);
   };
 }
 

@@ -47,7 +47,7 @@ export async function archiveSource(
       for (const [streamId, { revision }] of known.streams) {
         if (revision > 0) yield { kind: 'truncated', streamId, ranges: [[0, revision - 1]] };
       }
-      for await (const { streamId, ranges } of erasuresFrom(archive, from)) yield { kind: 'erased', streamId, ranges };
+      for await (const erasure of erasuresFrom(archive, from)) yield { kind: 'erased', ...erasure };
     },
     async *events(from, to) {
       if (from >= to) return;

@@ -5,6 +5,7 @@
  * streams. An interrupted export applies the same removals again.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
+import { afterLoss } from '../../domain/removal/erase-fields.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
 import { MiB } from '../../lib/sizes.ts';
@@ -20,7 +21,6 @@ import type { ExportBatches } from './parquet-file.ts';
 const SMALL_FILE_BYTES = 16 * MiB;
 /** A file ends at this size, which limits what an erasure rewrites and an interruption loses. */
 const FULL_FILE_BYTES = 128 * MiB;
-const NO_CONTENT = { erased: true, data: Buffer.alloc(0), metadata: Buffer.alloc(0), contentType: '', tags: [] };
 
 export interface Update {
   readonly folder: ExportFolder;
@@ -53,17 +53,19 @@ export async function updateFolder(update: Update): Promise<number> {
 async function applyRemovals({ folder, source, selects, progress, interrupted, report }: Update): Promise<void> {
   const erased = new ErasedRevisions();
   const deleted = new ErasedRevisions();
-  for await (const { kind, streamId, ranges } of source.removals(folder.manifest.removalsEnd)) {
-    (kind === 'erased' ? erased : deleted).add(streamId, ranges);
+  for await (const { kind, streamId, ranges, fields } of source.removals(folder.manifest.removalsEnd)) {
+    (kind === 'erased' ? erased : deleted).add(streamId, ranges, fields);
   }
   for (const { streamId, ranges } of (await source.expired?.(() => streamsOf(folder))) ?? [])
     deleted.add(streamId, ranges);
   if (erased.additions + deleted.additions === 0) return;
   const corrected = (event: RecordedEvent): RecordedEvent[] => {
     if (deleted.of(event.streamId)?.(event.revision) === true) return [];
-    if (erased.of(event.streamId)?.(event.revision) !== true) return [event];
+    const left = afterLoss(event, !event.erased && (erased.of(event.streamId)?.(event.revision) ?? false));
+    const isSame =
+      left.data === event.data && left.metadata === event.metadata && left.tags.length === event.tags.length;
     // If a tag or a text has selected the event, its mere presence would reveal that content.
-    return [{ ...event, ...NO_CONTENT }].filter(selects);
+    return isSame ? [event] : [left].filter(selects);
   };
   async function* correctedRows(path: string): ExportBatches {
     for await (const rows of readRows(path)) yield rows.map(eventOf).flatMap(corrected);
@@ -72,12 +74,19 @@ async function applyRemovals({ folder, source, selects, progress, interrupted, r
     progress.update(0, i / folder.manifest.files.length);
     stopIfInterrupted(interrupted);
     const path = folder.pathOf(from);
-    const counts = { erased: 0, deleted: 0 };
+    const counts = { erased: 0, deleted: 0, fields: 0 };
     for await (const rows of readRows(path, ['stream', 'revision', 'erased'])) {
       for (const row of rows) {
-        if (!row.erased && erased.of(row.stream)?.(Number(row.revision)) === true) counts.erased += 1;
+        const loss = !row.erased && (erased.of(row.stream)?.(Number(row.revision)) ?? false);
+        if (loss === true) counts.erased += 1;
         else if (deleted.of(row.stream)?.(Number(row.revision)) === true) counts.deleted += 1;
+        else if (loss !== false) counts.fields += 1;
       }
+    }
+    // Only its content shows whether a row still has the fields.
+    for await (const rows of counts.fields > 0 ? readRows(path) : []) {
+      const named = rows.filter((row) => typeof erased.of(row.stream)?.(Number(row.revision)) === 'object');
+      counts.erased += named.map(eventOf).filter((event) => corrected(event)[0] !== event).length;
     }
     if (counts.erased + counts.deleted === 0) continue;
     await folder.write(from, correctedRows(path));

@@ -3,9 +3,10 @@
  *
  * Invariant: each warning applies to the streams or states that it names.
  */
-import type { GraveyarClient } from '../../client/index.ts';
+import type { GraveyarClient, ReadFilter, RecordedEvent } from '../../client/index.ts';
 import { limits } from '../../domain/limits.ts';
 import { counted } from '../../lib/text/quantities.ts';
+import { categoryPrefix } from './rebuild-file.ts';
 import type { FileStream, RebuildFile } from './rebuild-file.ts';
 
 /** A warning, and the streams or states that it concerns. */
@@ -16,11 +17,20 @@ export interface Warning {
   readonly isCut: boolean;
 }
 
+/** A read that may find events that are newer than an original. */
+interface Search {
+  readonly filter?: ReadFilter;
+  readonly from: number;
+  readonly isNewer: (event: RecordedEvent) => boolean;
+}
+
 const NAMES_MAX = 100_000;
-/** The search for streams with the same tags ends at this many. */
+/** The search for streams with the same tags or category ends at this many. */
 const OTHERS_MAX = 100;
+/** For more categories, one read of all events costs less than a search for each. */
+const CATEGORY_READS_MAX = 16;
 const ORDER =
-  'the copies will follow newer events with the same tags, so queries, and projections even after a reset, see them in another order than before; those events are in';
+  'the copies will follow newer events with the same tags or category, so queries, and projections and read models even after a reset, see them in another order than before; those events are in';
 const OF_STREAMS: readonly (readonly [applies: (stream: FileStream) => boolean | undefined, warning: string])[] = [
   [
     ({ hasReadable }) => hasReadable,
@@ -83,20 +93,38 @@ export function blankWarning(count: number): string {
   return `warning: ${counted(count, 'erased event returns', 'erased events return')} blank; ${cause}`;
 }
 
-/** Names the other streams that have used a tag of a copy after its original. */
+/** Names the other streams that have used a tag or the category of a copy after its original. */
 export async function warnOfOrder(
   client: GraveyarClient,
   file: RebuildFile,
   warnings: Warnings,
   signal: AbortSignal,
 ): Promise<void> {
-  for (const firsts of file.copiedTags(limits.queryItems)) {
-    const items = Array.from(firsts.keys(), (tag) => ({ tags: [tag] }));
-    const options = { filter: { kind: 'query', query: { items } }, from: Math.min(...firsts.values()) } as const;
-    for await (const { streamId, tags, position } of client.readAll({ ...options, signal })) {
-      const isNewer = tags.some((tag) => position > (firsts.get(tag) ?? Infinity));
-      if (isNewer && file.streams.get(streamId)?.plan === undefined) warnings.add(ORDER, streamId, OTHERS_MAX);
+  for (const { isNewer, ...read } of searchesIn(file)) {
+    for await (const event of client.readAll({ ...read, signal })) {
+      const { streamId } = event;
+      if (isNewer(event) && file.streams.get(streamId)?.plan === undefined) warnings.add(ORDER, streamId, OTHERS_MAX);
       if (warnings.isCut(ORDER)) return;
     }
   }
+}
+
+function* searchesIn(file: RebuildFile): Generator<Search> {
+  for (const firsts of file.copiedTags(limits.queryItems)) {
+    const items = Array.from(firsts.keys(), (tag) => ({ types: [], tags: [tag] }));
+    yield {
+      filter: { kind: 'query', query: { items } },
+      from: Math.min(...firsts.values()),
+      isNewer: ({ tags, position }) => tags.some((tag) => position > (firsts.get(tag) ?? Infinity)),
+    };
+  }
+  const isNewer: Search['isNewer'] = ({ streamId, position }) =>
+    position > (file.categories.get(categoryPrefix(streamId))?.[1] ?? Infinity);
+  const some = file.categories
+    .values()
+    .take(CATEGORY_READS_MAX + 1)
+    .toArray();
+  if (some.length > CATEGORY_READS_MAX) {
+    yield { from: file.categories.values().reduce((least, [, first]) => Math.min(least, first), Infinity), isNewer };
+  } else for (const [prefix, from] of some) yield { filter: { kind: 'stream-prefix', prefix }, from, isNewer };
 }

@@ -77,6 +77,11 @@ const TABLES = `CREATE TABLE events (stream, id, revision, place, digest, erased
   CREATE INDEX revisions ON events (stream, revision); CREATE TABLE tags (tag BLOB UNIQUE, position)`;
 const NEEDS_EXTRACT = '--rebuild needs a file of "graveyar backup extract --removed-since", without --as';
 
+/** Returns the stream's category with its dash. It is empty if the id has no dash. */
+export function categoryPrefix(stream: string): string {
+  return stream.slice(0, stream.indexOf('-') + 1);
+}
+
 /** A link gets another revision of its target, so its data does not count. */
 export function digestOf({ type, data, metadata, tags }: ProposedEvent): string {
   const hash = createHash('sha1').update(JSON.stringify([type, tags, metadata.length]));
@@ -88,6 +93,8 @@ export function digestOf({ type, data, metadata, tags }: ProposedEvent): string 
 export class RebuildFile {
   readonly #database = scratchDatabase(TABLES);
   readonly streams = new ScratchMap<FileStream>(this.#database, 'streams');
+  /** By the prefix of a category that gets copies: the position of its first original. */
+  readonly categories = new ScratchMap<readonly [prefix: string, position: number]>(this.#database, 'categories');
   readonly #add = this.#database.prepare('INSERT OR IGNORE INTO events VALUES (?, ?, ?, ?, ?, ?, ?)');
   readonly #byId = this.#database.prepare(
     'SELECT place AS "index", revision, digest, erasedAt FROM events WHERE stream = ? AND id = ?',
@@ -163,7 +170,10 @@ export class RebuildFile {
   }
 
   /** Takes the copies in their order. */
-  noteTags({ event, original }: FileEvent): void {
+  noteCopy({ stream, event, original }: FileEvent): void {
+    const prefix = categoryPrefix(stream);
+    if (prefix !== '' && this.categories.get(prefix) === undefined)
+      this.categories.set(prefix, [prefix, original.position]);
     for (const tag of event.tags) this.#addTag.run(Buffer.from(tag), original.position);
   }
 

@@ -7,6 +7,7 @@
  * - A stream counts as rebuilt only after a read has shown it whole.
  * - The erasures since the extract, or since an earlier fork, are looked up before the first
  *   append, and after the last.
+ * - A stream gets no copy while its ACL admits a reader whom it has refused since the moment.
  * - All streams carry an undo's mark before the first is deleted or gets a copy.
  */
 import { randomUUID } from 'node:crypto';
@@ -17,10 +18,11 @@ import {
   StreamTombstonedError,
   WrongExpectedVersionError,
 } from '../../client/index.ts';
-import type { GraveyarClient, StreamMetadata } from '../../client/index.ts';
+import type { GraveyarClient, StreamAcl, StreamMetadata } from '../../client/index.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import { relinked, targetOf } from '../../domain/query/relink.ts';
+import { hasLists, isWider } from '../../domain/removal/acl-lists.ts';
 import { FIELD_NAMES, METADATA_FIELDS } from '../../domain/removal/metadata-fields.ts';
 import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
@@ -40,6 +42,11 @@ import type { SharedHistory } from './shared-history.ts';
 
 type Copy = FileEvent & ImportedEvent;
 
+interface Options {
+  readonly interrupted: AbortSignal;
+  readonly allowWiderAcls: boolean;
+}
+
 const TOMBSTONED =
   'is tombstoned, and takes no events; extract it by name with --as, and import that without --rebuild';
 const ERASED = 'has an erasure that is newer than the extract; repeat both commands';
@@ -54,8 +61,15 @@ export class Rebuild {
   readonly #end: number;
   readonly #interrupted: AbortSignal;
   readonly #store: StoreIdentity;
+  readonly #allowWiderAcls: boolean;
 
-  constructor(client: GraveyarClient, file: RebuildFile, shared: SharedHistory, interrupted: AbortSignal) {
+  constructor(
+    client: GraveyarClient,
+    file: RebuildFile,
+    shared: SharedHistory,
+    { interrupted, allowWiderAcls }: Options,
+  ) {
+    this.#allowWiderAcls = allowWiderAcls;
     this.#client = client;
     this.#file = file;
     this.#store = shared.store;
@@ -71,7 +85,10 @@ export class Rebuild {
       if (stream.lastPosition >= this.#end) return CHANGED;
       const { problem, unerased, ...found } = await examineStream(this.#client, this.#file, stream);
       if (found.plan !== undefined) await this.#checkRights(stream, found.plan.deletes);
-      const limitChanges = found.plan === undefined ? [] : await this.#limitChanges(stream);
+      const present = found.plan && (await this.#client.streamMetadata(stream.stream)).metadata;
+      const widened = present && this.#widened(stream, present);
+      if (widened !== undefined) return widened;
+      const limitChanges = present === undefined ? [] : changesOf(stream, present);
       this.#file.streams.set(stream.stream, { ...stream, ...found, limitChanges, erases: unerased.length > 0 });
       return problem;
     });
@@ -90,8 +107,7 @@ export class Rebuild {
   /** Carries the plans out. A stream for which that fails gets a problem. */
   async run(stored: (copy: FileEvent, place: Stored) => void): Promise<void> {
     await this.#forEach(this.#file.streams.values(), async (stream) => {
-      if (stream.plan !== undefined) await this.#begin(stream);
-      return undefined;
+      return stream.plan && this.#begin(stream);
     });
     const writer = new OrderedWriter<Copy>(this.#client, {
       interrupted: this.#interrupted,
@@ -133,34 +149,36 @@ export class Rebuild {
     }
   }
 
-  /** Sets the old limits, and leaves the mark. A present ACL stays. */
-  async #begin(stream: FileStream): Promise<void> {
+  /** Sets the old limits, and leaves the mark. May return a problem. */
+  async #begin(stream: FileStream): Promise<string | undefined> {
     const { metadata, revision } = await this.#client.streamMetadata(stream.stream);
-    const { acl, custom, truncateBefore } = metadata;
-    const old = parseExactJson(stream.metadata) as StreamMetadata;
+    const widened = this.#widened(stream, metadata);
+    if (widened !== undefined) return widened;
+    const { custom, truncateBefore } = metadata;
+    const { acl: _lists, ...old } = parseExactJson(stream.metadata) as StreamMetadata;
+    const acl = aclAfter(stream, metadata);
     const wanted = { ...old, ...(acl && { acl }), ...(custom && { custom }) };
     const isSame = isDeepStrictEqual({ ...wanted, truncateBefore }, { ...metadata, truncateBefore });
     // An interrupted import has left the mark before its first copy.
-    if (isSame && stream.plan?.deletes === false && stream.hasReadable === true) return;
+    if (isSame && stream.plan?.deletes === false && stream.hasReadable === true) return undefined;
     const options = { expectedVersion: revision ?? 'no-stream', store: this.#store, id: markOf(stream) } as const;
     await this.#client.setStreamMetadata(stream.stream, wanted, options).catch((error: unknown) => {
       // The mark alone is not worth a refusal.
       if (!isSame || !(error instanceof PermissionDeniedError)) throw error;
     });
-    if (acl !== undefined || old.acl === undefined) return;
+    if (isDeepStrictEqual(acl, metadata.acl)) return undefined;
     // An ACL that has returned may refuse the rest.
     await examineStream(this.#client, this.#file, stream);
     await this.#checkRights(stream, false);
+    return undefined;
   }
 
-  async #limitChanges({ stream, metadata: text }: FileStream): Promise<string[]> {
-    const [{ metadata }, old] = [await this.#client.streamMetadata(stream), parseExactJson(text) as StreamMetadata];
-    const changed = FIELD_NAMES.filter((name) => METADATA_FIELDS[name].isExported && metadata[name] !== old[name]);
-    const acl = metadata.acl === undefined && old.acl !== undefined ? ['the old ACL returns, and may refuse you,'] : [];
-    return [
-      ...changed.map((name) => `${name} changes from ${metadata[name] ?? 'none'} to ${old[name] ?? 'none'}`),
-      ...acl,
-    ];
+  /** Returns a problem if the copies would reach readers who could not read the originals. */
+  #widened(stream: FileStream, present: StreamMetadata): string | undefined {
+    const read = aclAfter(stream, present)?.read;
+    if (this.#allowWiderAcls || !isWider(read, stream.readers)) return undefined;
+    const now = read === undefined ? 'every user with a grant' : JSON.stringify(read);
+    return `would show its lost events to ${now}, but its ACL has admitted only ${JSON.stringify(stream.readers)} all the time; narrow the ACL, or pass --allow-wider-acls`;
   }
 
   async #finish(stream: FileStream): Promise<string | undefined> {
@@ -178,7 +196,11 @@ export class Rebuild {
     for await (const event of read) {
       const stream = isNotice(event) ? this.#file.streams.get(event.streamId) : undefined;
       if (stream === undefined) continue;
-      const { kind, ranges } = event.json() as NoticeData;
+      const { kind, ranges, fields } = event.json() as NoticeData;
+      if (fields !== undefined) {
+        this.#leave(stream.stream, problem);
+        continue;
+      }
       if (kind !== 'erased') this.#file.streams.set(stream.stream, { ...stream, removedTo: ranges[0]?.[1] ?? 0 });
       for (const [from, to] of kind === 'erased' ? ranges : []) {
         const covered = Math.min(to, stream.lastRevision) + 1 - Math.max(from, stream.firstRevision);
@@ -227,6 +249,22 @@ export class Rebuild {
   #stream(stream: string): FileStream {
     return defined(this.#file.streams.get(stream), 'a stream of the file');
   }
+}
+
+/** The present lists stay, and a list that the stream has lost returns. */
+function aclAfter({ metadata }: FileStream, { acl }: StreamMetadata): StreamAcl | undefined {
+  const old = (parseExactJson(metadata) as StreamMetadata).acl;
+  return hasLists(old) ? { ...old, ...acl } : acl;
+}
+
+/** Describes how a rebuild changes the limits and the ACL. */
+function changesOf(stream: FileStream, present: StreamMetadata): string[] {
+  const old = parseExactJson(stream.metadata) as StreamMetadata;
+  const changed = FIELD_NAMES.filter((name) => METADATA_FIELDS[name].isExported && present[name] !== old[name]);
+  return [
+    ...changed.map((name) => `${name} changes from ${present[name] ?? 'none'} to ${old[name] ?? 'none'}`),
+    ...(isDeepStrictEqual(aclAfter(stream, present), present.acl) ? [] : ['the old ACL returns, and may refuse you,']),
+  ];
 }
 
 /** A file of a release before 0.8.0 does not say how far back it reaches. */

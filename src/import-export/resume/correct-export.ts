@@ -2,16 +2,21 @@
  * Corrects the lines of an export before it is resumed, so that the file equals an uninterrupted
  * export. Invariant: whatever it cannot correct, it names in a warning or a note.
  */
+import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { GraveyarClient, ReadLimits } from '../../client/index.ts';
-import type { RecordedEvent } from '../../domain/event.ts';
+import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
 import { targetOf } from '../../domain/query/relink.ts';
 import type { LinkTarget } from '../../domain/query/relink.ts';
-import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { afterLoss } from '../../domain/removal/erase-fields.ts';
+import { ERASURES_STREAM, lossAt } from '../../domain/removal/erasure.ts';
+import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
+import type { AclLines } from '../acl-lines.ts';
+import { formatEventLine, parseEventLine } from '../event-line.ts';
 import type { LinkedEvent } from '../event-line.ts';
 import { parseEventTime } from '../../lib/text/parse-time.ts';
 import { expiredEvents } from '../expired-events.ts';
@@ -34,6 +39,7 @@ export interface Correction {
   readonly selects: (event: RecordedEvent) => boolean;
   readonly store: StoreIdentity | undefined;
   readonly keepDeleted: boolean;
+  readonly acls: AclLines;
   readonly limits: ReadLimits;
   readonly notes: StreamNotes;
   readonly warn: (text: string) => void;
@@ -44,7 +50,6 @@ interface Exported {
   readonly stream: string;
   readonly revision: number;
   readonly position: number;
-  readonly id: string;
   readonly createdAt: string;
   readonly type: string;
   readonly dataText?: string;
@@ -52,43 +57,52 @@ interface Exported {
   readonly [other: string]: unknown;
 }
 
+/** Returns what replaces a line. Null drops it. */
+type Correct = (line: string, exported: Exported) => string | null;
+
 const ANEW = 'export into a new file';
 
 /** Corrects a file of complete lines that ends before the position `from`. */
 export async function correctExport(correction: Correction, from: number): Promise<void> {
-  const { client, file, hasFilter, digest, selects, keepDeleted, limits, notes, warn } = correction;
+  const { client, file, hasFilter, selects, keepDeleted, acls, limits, notes, warn } = correction;
   const saved = await checkSelection(correction);
   const keepsDeleted = saved.keepsDeleted || keepDeleted;
   const changes = await changesSince(client, from, limits);
   const isReadable = await addNotices(correction, changes);
   for (const expired of await expiredEvents(client, () => streamsOf(correction), limits)) addRemoval(changes, expired);
-  const corrected = (line: string, exported = JSON.parse(line) as Exported): string | null => {
-    const { stream, revision, position, createdAt, id, type, streamMetadata } = exported;
+  const corrected: Correct = (line, exported) => {
+    if (exported['onlyAcl'] === true) return null;
+    const { stream, revision, streamMetadata } = exported;
     const change = changes.get(stream);
     const kept = keepsDeleted ? line : withCurrentTarget(line, exported, changes);
     if (change === undefined) return kept;
     // With a filter, the export would not write the metadata that replaces this line.
-    if (streamMetadata !== undefined) return change.hasMetadata && !hasFilter ? null : line;
+    if (streamMetadata !== undefined)
+      return change.hasMetadata && !hasFilter ? null : withoutErasedCustom(line, exported, change.erasedMetadata);
     if (!keepsDeleted && isDeleted(exported, changes)) return null;
-    if (!change.erased.some(([first, last]) => first <= revision && revision <= last)) return kept;
+    const loss = lossAt(change.erased, revision);
+    if (loss === false) return kept;
+    const { event, linkTarget } = parseEventLine(kept, () => '');
+    const left = afterLoss({ ...event, ...placeOf(exported) }, loss);
     // If a tag or a text has selected the event, its mere presence would reveal that content.
-    if (saved.digest === digest && !selects(erasedEventOf(exported))) return null;
-    return JSON.stringify({ stream, revision, position, createdAt, id, type, contentType: '', erased: true });
+    return selects(left) ? formatEventLine(left, left.erased ? undefined : linkTarget) : null;
   };
-  if (changes.size === 0 && isReadable === null) return;
-  const streams = new Set<string>();
-  let isOutdated = false;
-  let deleted = 0;
-  for await (const { lines } of batchesOf(correction)) {
-    for (const line of lines) {
-      const exported = JSON.parse(line) as Exported;
-      const after = corrected(line, exported);
-      isOutdated ||= after !== line;
-      if (isDeleted(exported, changes)) deleted += 1;
-      if (isReadable !== null && after !== null) streams.add(exported.stream);
-    }
+  if (changes.size === 0 && isReadable === null && saved.from === 0) {
+    acls.skip(() => streamsWithMetadata(correction));
+    return;
   }
-  if (isOutdated) await rewrite(correction, corrected);
+  const streams = new Set<string>();
+  const [before, after] = [createHash('sha1'), createHash('sha1')];
+  let deleted = 0;
+  const noted: Correct = (line, exported) => {
+    const kept = corrected(line, exported);
+    before.update(`${line}\n`);
+    if (isDeleted(exported, changes)) deleted += 1;
+    if (isReadable !== null && kept !== null) streams.add(exported.stream);
+    return kept;
+  };
+  for await (const { lines } of batchesOf(correction)) after.update(await textOf(lines, noted, acls));
+  if (!before.digest().equals(after.digest())) await rewrite(correction, corrected);
   for (const stream of streams) if ((await isReadable?.(stream)) === false) notes.add('hidden', stream);
   if (deleted === 0 || keepDeleted) return;
   const events = counted(deleted, 'deleted event');
@@ -96,7 +110,26 @@ export async function correctExport(correction: Correction, from: number): Promi
   else notes.say(`removed ${events} from the file`);
 }
 
-/** Warns of other filters, and records the store. */
+/** Returns the corrected lines, with the current ACL before the first event of each stream. */
+async function textOf(lines: readonly string[], corrected: Correct, acls: AclLines): Promise<string> {
+  const kept = lines.flatMap((line) => {
+    const exported = JSON.parse(line) as Exported;
+    const text = corrected(line, exported);
+    return text === null ? [] : [{ text, stream: exported.stream, isMetadata: 'streamMetadata' in exported }];
+  });
+  return acls.join(kept);
+}
+
+async function* streamsWithMetadata(correction: Correction): AsyncGenerator<string> {
+  for await (const { lines } of batchesOf(correction)) {
+    for (const line of lines.filter((one) => one.includes('"streamMetadata"'))) {
+      const exported = JSON.parse(line) as Exported;
+      if ('streamMetadata' in exported) yield exported.stream;
+    }
+  }
+}
+
+/** Records the filters and the store. */
 async function checkSelection(correction: Correction): Promise<SavedSelection> {
   const { client, file, hasFilter, digest, store, limits, notes, warn } = correction;
   let saved = await savedSelection(file);
@@ -107,9 +140,6 @@ async function checkSelection(correction: Correction): Promise<SavedSelection> {
   }
   if (store !== undefined && store.lineage !== saved.store?.lineage)
     await saveSelection(file, { ...saved, store }, warn);
-  if (saved.digest !== digest) {
-    warn(`${file} was begun with other filters, and the new ones apply only after its last line; ${ANEW}`);
-  }
   return saved;
 }
 
@@ -150,9 +180,23 @@ function withCurrentTarget(line: string, exported: Exported, changes: Changes): 
   return line.replace(member(linkTarget), member(index < 0 ? null : { ...linkTarget, index }));
 }
 
-function erasedEventOf({ stream: streamId, revision, position, createdAt, id, type }: Exported): RecordedEvent {
-  const content = { data: Buffer.alloc(0), metadata: Buffer.alloc(0), contentType: '', tags: [], erased: true };
-  return { streamId, revision, position, createdAt: parseEventTime(createdAt) ?? 0, id, type, ...content };
+function withoutErasedCustom(line: string, exported: Exported, erased: readonly RevisionRange[]): string | null {
+  const { revision } = exported;
+  const { custom, ...streamMetadata } = exported['streamMetadata'] as Readonly<Record<string, unknown>>;
+  if (custom === undefined || !erased.some(([first, last]) => first <= revision && revision <= last)) return line;
+  // An export has no line for first metadata that sets nothing.
+  return revision === 0 && Object.keys(streamMetadata).length === 0
+    ? null
+    : JSON.stringify({ ...exported, streamMetadata });
+}
+
+function placeOf({
+  stream,
+  revision,
+  position,
+  createdAt,
+}: Exported): Omit<RecordedEvent, keyof ProposedEvent | 'erased'> {
+  return { streamId: stream, revision, position, createdAt: parseEventTime(createdAt) ?? 0 };
 }
 
 function isDeleted({ stream, revision, createdAt, streamMetadata }: Exported, changes: Changes): boolean {
@@ -165,17 +209,17 @@ function batchesOf({ file, limits }: Correction): ReturnType<typeof readLines> {
   return readLines(createReadStream(file, { signal: limits.signal }));
 }
 
-/** Replaces the file atomically with a copy that lacks the lines that `corrected` maps to null. */
-async function rewrite(correction: Correction, corrected: (line: string) => string | null): Promise<void> {
-  const { file } = correction;
+/** Replaces the file atomically with a corrected copy. */
+async function rewrite(correction: Correction, corrected: Correct): Promise<void> {
+  const { file, acls } = correction;
+  acls.restart();
   const path = await realpath(file);
   const copy = `${path}.resuming`;
   const output = await open(copy, 'w', (await stat(path)).mode);
   try {
     for await (const { lines, problems } of batchesOf(correction)) {
       if (problems !== undefined) throw new CommandFailure(`${file} is not valid UTF-8, so it cannot be resumed`);
-      const kept = lines.map((line) => corrected(line)).filter((line) => line !== null);
-      await output.appendFile(kept.map((line) => `${line}\n`).join(''));
+      await output.appendFile(await textOf(lines, corrected, acls));
     }
     await output.sync();
     await rename(copy, path);

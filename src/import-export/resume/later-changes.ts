@@ -17,7 +17,9 @@ interface Change {
   /** The events below this revision, or before this time, are removed. */
   removedBelow: number;
   removedBefore: number;
-  readonly erased: RevisionRange[];
+  readonly erased: Pick<NoticeData, 'ranges' | 'fields'>[];
+  /** The revisions of the metadata that have lost their custom members. */
+  readonly erasedMetadata: RevisionRange[];
 }
 
 /** By stream. */
@@ -30,23 +32,31 @@ export async function changesSince(client: GraveyarClient, from: number, limits:
   for await (const event of client.readAll({ from, filter, includeSystem: true, ...limits })) {
     if (!isSystemEvent(event)) continue;
     const erasure = event.streamId === ERASURES_STREAM ? decodeErasure(event.data) : null;
-    const stream = erasure?.streamId ?? subjectOf(event.streamId);
+    const subject = subjectOf(erasure?.streamId ?? event.streamId);
+    const stream = subject ?? erasure?.streamId ?? null;
     if (stream === null || isSystemStream(stream)) continue;
     if (erasure === null) {
       const { removedBelow, removedBefore } = decodeRetention(event.metadata);
       Object.assign(changeOf(changes, stream), { hasMetadata: true, removedBelow, removedBefore });
-    } else addRemoval(changes, { ...erasure, kind: 'erased' });
+    } else if (subject !== null) changeOf(changes, stream).erasedMetadata.push(...erasure.ranges);
+    else addRemoval(changes, { ...erasure, kind: 'erased' });
   }
   return changes;
 }
 
 /** Adds what a removal notice says. */
-export function addRemoval(changes: Changes, { kind, streamId, ranges }: NoticeData): void {
+export function addRemoval(changes: Changes, { kind, streamId, ranges, fields }: NoticeData): void {
   const change = changeOf(changes, streamId);
-  if (kind === 'erased') change.erased.push(...ranges);
+  if (kind === 'erased') change.erased.push({ ranges, fields });
   else change.removedBelow = Math.max(change.removedBelow, ...ranges.map(([, last]) => last + 1));
 }
 
 function changeOf(changes: Changes, stream: string): Change {
-  return changes.getOrInsert(stream, { hasMetadata: false, removedBelow: 0, removedBefore: 0, erased: [] });
+  return changes.getOrInsert(stream, {
+    hasMetadata: false,
+    removedBelow: 0,
+    removedBefore: 0,
+    erased: [],
+    erasedMetadata: [],
+  });
 }

@@ -11,7 +11,7 @@ import { scratchDatabase } from '../../lib/scratch.ts';
 import type { ImportOptions } from '../import-events.ts';
 import { StreamOrder } from '../stream-order.ts';
 
-export interface VerifyOptions extends Omit<ImportOptions, 'reread' | 'dryRun'> {
+export interface VerifyOptions extends Omit<ImportOptions, 'allowWiderAcls' | 'reread' | 'dryRun'> {
   readonly client: GraveyarClient;
   readonly limits: ReadLimits;
   /** Whether to list the streams of the store that the file lacks. */
@@ -29,7 +29,7 @@ export interface Place {
 export const LISTED_MAX = 1000;
 /** A payload stays as it is only if it is shorter than a digest, so the two cannot be confused. */
 const DIGEST_LENGTH = 44;
-/** The fields in the result of {@link contentOf}. */
+/** The fields in the result of {@link contentOf}. The event's `erasedFields` may follow them. */
 export const FIELDS = ['type', 'data', 'contentType', 'metadata', 'tags'];
 
 /**
@@ -91,10 +91,11 @@ export class Comparison {
 }
 
 /** Returns a JSON array that is equal for equal events. It has digests of long payloads. */
-export function contentOf({ type, data, contentType, metadata, tags }: ProposedEvent): string {
+export function contentOf({ type, data, contentType, metadata, tags, erasedFields }: ProposedEvent): string {
   const short = (bytes: Uint8Array): string =>
     bytes.length < DIGEST_LENGTH || type === LINK_TYPE
       ? Buffer.from(bytes).toString('latin1')
       : hash('sha256', bytes, 'base64');
-  return JSON.stringify([type, short(data), contentType, short(metadata), JSON.stringify(tags.toSorted())]);
+  const fields = [type, short(data), contentType, short(metadata), JSON.stringify(tags.toSorted())];
+  return JSON.stringify(erasedFields === undefined ? fields : [...fields, erasedFields]);
 }

@@ -2,6 +2,8 @@
  * Judges the lines whose ids the store has, in the order of the file. A line gets at most one
  * finding.
  */
+import { FIELD_PARTS, hasField } from '../../domain/removal/erased-fields.ts';
+import type { ErasedFields } from '../../domain/removal/erased-fields.ts';
 import { stopIfInterrupted } from '../../exit/failure.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
@@ -38,7 +40,7 @@ export async function judgeMatches(comparison: Comparison): Promise<void> {
       comparison.fail('outOfOrder', place, `the store has it before ${parser.place(previous.line)}`);
     else if (isWrongTime) comparison.fail('changed', place, `the stored time is ${formatEventTime(createdAt)}`);
     else {
-      comparison.passed[match.erased === 1 ? 'erased' : field === null ? 'equal' : 'relinked'] += 1;
+      comparison.passed[erasedIn(match).length > 0 ? 'erased' : field === null ? 'equal' : 'relinked'] += 1;
       comparison.passed.retimed += Number(isRetimed);
     }
     [goesBack, previous] = [goesBack || position < previous.position, match];
@@ -66,10 +68,24 @@ async function isImportsTime(
 }
 
 /** Returns the field that differs, or `link` if the import may have renumbered a link. */
-function changedField({ content, found, isRelinked, erased }: Match): string | null {
+function changedField(match: Match): string | null {
+  const { content, found, isRelinked } = match;
   if (found === null) return null;
   const [own, stored] = [JSON.parse(content) as string[], JSON.parse(found) as string[]];
-  const fields = (erased === 1 ? ['type'] : FIELDS).filter((_, at) => own[at] !== stored[at]);
+  const erased = erasedIn(match);
+  const fields = FIELDS.filter((field, at) => own[at] !== stored[at] && !erased.includes(field));
   const [wanted, given] = [own, stored].map(([, data]) => data?.replace(/^\d+@/, '@'));
   return isRelinked === 1 && fields.join() === 'data' && wanted === given ? 'link' : (fields[0] ?? null);
+}
+
+/**
+ * Returns the fields of which the store has erased more than the line. A digest cannot show how.
+ */
+function erasedIn({ content, found, erased }: Match): string[] {
+  if (erased === 1) return FIELDS.filter((field) => field !== 'type');
+  if (found === null) return [];
+  const [own, stored] = [content, found].map(
+    (text) => (JSON.parse(text) as (ErasedFields | undefined)[])[FIELDS.length],
+  );
+  return FIELD_PARTS.filter((part) => stored?.[part].some((path) => !hasField(own, `${part}.${path}`)));
 }

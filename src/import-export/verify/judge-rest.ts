@@ -6,6 +6,8 @@
  */
 import type { StreamMetadata } from '../../client/index.ts';
 import { metadataMessage } from '../../client/stream-metadata.ts';
+import { isWider } from '../../domain/removal/acl-lists.ts';
+import { ACL_LISTS } from '../../domain/removal/metadata-document.ts';
 import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import { parseExactJson } from '../../lib/text/exact-json.ts';
@@ -35,9 +37,8 @@ export async function judgeRest(comparison: Comparison, stream: string): Promise
   for (const row of comparison.rows<Unmatched>(UNMATCHED, { stream })) {
     const { line, id, content } = row;
     const place = { stream, line };
-    if (id === 'metadata') {
-      const own = parseExactJson(content) as MetadataLine;
-      if (textOf(own.tombstone ? null : own.metadata) !== textOf(metadata))
+    if (id === 'metadata' || id === 'acl') {
+      if (!fits(metadata, parseExactJson(content) as MetadataLine))
         comparison.fail('changed', place, 'its metadata differs');
     } else if (id === 'empty') {
       if (event === null && row.version !== begin) comparison.fail('changed', place, `its next revision is ${begin}`);
@@ -85,7 +86,7 @@ async function judgeExpired(
 /** Reads the metadata only if it matters, because that may need another right. */
 async function metadataOf(comparison: Comparison, stream: string, begin: number): Promise<StreamMetadata> {
   const { client, limits } = comparison.options;
-  const line = comparison.sql("SELECT 1 FROM lines WHERE stream = ? AND id = 'metadata'").get(stream);
+  const line = comparison.sql("SELECT 1 FROM lines WHERE stream = ? AND id IN ('metadata', 'acl')").get(stream);
   return begin === 0 && line === undefined ? {} : (await client.streamMetadata(stream, limits)).metadata;
 }
 
@@ -108,7 +109,14 @@ async function nextRevisionOf(comparison: Comparison, stream: string, state: str
   return listed?.streamId === stream ? listed.lastRevision + 1 : 0;
 }
 
+/** A line that has only an ACL is met by a narrower one too. */
+function fits(stored: StreamMetadata | null, { metadata, tombstone, onlyAcl }: MetadataLine): boolean {
+  if (onlyAcl !== true) return textOf(tombstone ? null : metadata) === textOf(stored);
+  return stored === null || !ACL_LISTS.some((list) => isWider(stored.acl?.[list], metadata.acl?.[list]));
+}
+
 /** Null stands for a tombstone. No file has a truncation, so that is left out. */
 function textOf(metadata: StreamMetadata | null): string {
-  return JSON.stringify(metadata && metadataMessage({ forgetRemovedIds: false, ...metadata, truncateBefore: 0 }));
+  const usual = { forgetRemovedIds: false, acl: {} };
+  return JSON.stringify(metadata && metadataMessage({ ...usual, ...metadata, truncateBefore: 0 }));
 }

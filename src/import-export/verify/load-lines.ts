@@ -20,7 +20,9 @@ export function loadLine(comparison: Comparison, parsed: ReturnType<LineParser['
   if ('rebuild' in parsed) throw new EventLineError('a file that undoes removals cannot be verified');
   if ('event' in parsed) loadEvent(comparison, parsed);
   else {
-    const [kind, version] = 'metadata' in parsed ? ['metadata', null] : ['empty', parsed.nextRevision];
+    const [kind, version] =
+      'metadata' in parsed ? [parsed.onlyAcl ? 'acl' : 'metadata', null] : ['empty', parsed.nextRevision];
+    if (kind === 'metadata') comparison.sql("DELETE FROM lines WHERE stream = ? AND id = 'acl'").run(parsed.stream);
     comparison.sql(`REPLACE ${INTO}`).run(parser.number, parsed.stream, kind, JSON.stringify(parsed), null, version, 0);
   }
 }

@@ -31,6 +31,8 @@ type Names = (name: string) => readonly string[];
 const KIND = 'default-acl';
 const MEMBERS = Object.values(ACL_MEMBERS);
 const CLOSED = { [USER_STREAMS]: Object.fromEntries(MEMBERS.map((member) => [member, []])) };
+/** In the source, a list that is missing admits every user. */
+const OPEN = Object.fromEntries(MEMBERS.map((member) => [member, [EVERYBODY]]));
 
 /** Whether stream policies decide about access in the source, or may do so. */
 export async function usesPolicies({ source }: TakeOverContext): Promise<boolean> {
@@ -107,7 +109,7 @@ async function readSettings({ source, streams, findings }: TakeOverContext, name
       KIND,
       `The source has no ${SETTINGS}. So here too, every user may read and change all streams without an ACL.`,
     );
-    return {};
+    return { [USER_STREAMS]: OPEN };
   }
   // Settings that were deleted or have expired may still be in force, so they count as invalid.
   const lenient = event === null ? null : readSourceMetadata({ data: event.data, contentType: 'application/json' });
@@ -116,7 +118,7 @@ async function readSettings({ source, streams, findings }: TakeOverContext, name
   const acl = z.partialRecord(z.enum(MEMBERS), list).optional();
   const settings = z.object({ [USER_STREAMS]: acl, [DOLLAR_STREAMS]: acl }).parse(members);
   changeOf(SETTINGS, settings);
-  return settings;
+  return { ...settings, [USER_STREAMS]: { ...OPEN, ...settings[USER_STREAMS] } };
 }
 
 /** Returns the view's `$r`, or undefined if the view has no metadata. */

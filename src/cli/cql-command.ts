@@ -93,7 +93,7 @@ async function checkTables(settings: Settings, terminal: Terminal, isRepaired = 
   const { checkConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');
   const { acceptReplication, followReplication } = await import('../storage/cql/driver/replication.ts');
   await useDatabase(settings, undefined, async (session) => {
-    const { warnings } = await checkDatabase(session, settings.cqlAcceptUnsynced);
+    const { warnings } = await checkDatabase(session, settings);
     for (const warning of warnings) warningsTo(terminal)(warning);
     if (isRepaired && (await acceptReplication(session))) {
       warningsTo(terminal)(

@@ -76,8 +76,8 @@ export function addIndexesCommand(program: Command, terminal: Terminal): void {
   );
   const building = [
     add('create <name>', 'create an index of a field, which covers all stored events', create)
-      .option('--data <path>', 'path in the JSON data, such as customer.id', listArgument)
-      .option('--metadata <path>', 'path in the JSON metadata', listArgument)
+      .option('--data <path>', 'path in the JSON data, such as customer.id; repeat for its former names', listArgument)
+      .option('--metadata <path>', 'path in the JSON metadata; repeat for its former names', listArgument)
       .option(
         '--type <type>',
         'only events of this type, which searches must then name; repeat for more',
@@ -118,11 +118,11 @@ async function list({ indexes, flags, terminal, call }: Invocation): Promise<voi
 }
 
 async function create({ indexes, name, flags, terminal, call }: Invocation): Promise<void> {
-  const { data = [], metadata = [], type: types } = flags;
-  if (data.length + metadata.length !== 1) {
-    throw new CommandFailure('an index has one path: give either --data or --metadata, once', EXIT.usage);
+  const { data, metadata, type: types } = flags;
+  if ((data === undefined) === (metadata === undefined)) {
+    throw new CommandFailure('give either --data or --metadata', EXIT.usage);
   }
-  await indexes.create(name, { data: data[0], metadata: metadata[0], types }, call);
+  await indexes.create(name, { data, metadata, types }, call);
   await write(terminal.stdout, `created: ${name}\n`);
 }
 

@@ -10,7 +10,6 @@ import { optionOf, variableOf } from '../config/setting.ts';
 import type { FlagValue } from '../config/setting.ts';
 import { SETTING_KEYS, settingOf } from '../config/settings.ts';
 import type { SettingKey, Settings } from '../config/settings.ts';
-import { isStoreError } from '../domain/errors.ts';
 import type { StoreError } from '../domain/errors.ts';
 import { decodeText } from '../lib/text/decode-text.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -21,7 +20,7 @@ import { write } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
 import { tuneV8 } from '../server/resources/tune-v8.ts';
 import { availableMemory } from '../server/resources/memory-plan.ts';
-import { endOnUnhandledErrors, endProcess, runUntilSignal } from '../server/lifecycle.ts';
+import { endOnUnhandledErrors, endProcess, isHealable, runUntilSignal } from '../server/lifecycle.ts';
 import { restartWithSettings } from '../server/resources/start-settings.ts';
 import type { Next, Stoppable } from '../server/lifecycle.ts';
 
@@ -83,9 +82,13 @@ async function serve(flags: ServeFlags, flagWarnings: readonly string[], termina
   tuneV8(settings.memoryLimit ?? availableMemory());
   const { clock, interrupted } = terminal;
   const onFatal = (error: unknown): never => endProcess(logger, error);
-  const start = (fatalDamage: StoreError | null): Promise<Stoppable> =>
-    startServer(settings, { logger, auditLogger, clock, environment, interrupted, onFatal, fatalDamage });
-  let next: Next = { kind: 'again', fatalDamage: null };
+  let { authentication } = settings;
+  const start = (fatalError: StoreError | null): Promise<Stoppable> =>
+    startServer(
+      { ...settings, authentication },
+      { logger, auditLogger, clock, environment, interrupted, onFatal, fatalError },
+    );
+  let next: Next = { kind: 'again', fatalError: null };
   let running: Stoppable | null = null;
   const stopReloading = terminal.onReload?.(() => {
     logger.info('SIGHUP: reading the TLS files again');
@@ -93,11 +96,12 @@ async function serve(flags: ServeFlags, flagWarnings: readonly string[], termina
   });
   try {
     while (next.kind === 'again') {
-      const { fatalDamage } = next;
-      const server = await start(fatalDamage).catch((error: unknown) => {
+      const { fatalError, isSecured = false } = next;
+      authentication ||= isSecured;
+      const server = await start(fatalError).catch((error: unknown) => {
         // Damage may show only when the member applies the end of its log. Other members can repair
         // it; a single node fails again, with the same error.
-        if (fatalDamage !== null || !isStoreError(error) || !error.is('STORAGE_CORRUPT')) throw error;
+        if (fatalError !== null || !isHealable(error)) throw error;
         return start(error);
       });
       running = server;

@@ -61,20 +61,19 @@ describe('repeated filters', () => {
     expect(await run('read --all --stream-prefix b --stream-prefix=')).toMatchObject({ code: 2 });
   });
 
-  it('add up in a consumer group, which keeps the last where it cannot have all', async () => {
+  it('add up in a consumer group, which is refused where it cannot have all', async () => {
     const { run, client } = await storeWith('c', 'sa', 'sb');
     await run('groups create both --stream-prefix sa --stream-prefix sb');
     expect(streamsIn(await run('consume both --json --limit 1'))).toEqual(['sa']);
     await run(`groups create long --stream-prefix sa ${prefixes(30)}`);
     expect(streamsIn(await run('consume long --json --limit 1'))).toEqual(['sa']);
-    expect(await run(`groups create many ${tooLong} --stream-prefix sb`)).toMatchObject(warned('only the last'));
+    const stderr: unknown = expect.stringContaining('create a consumer group for each');
+    expect(await run(`groups create many ${tooLong} --stream-prefix sb`)).toMatchObject({ code: 2, stderr });
     await client.access.setRole('shop', [{ actions: ['read', 'group-admin'], streams: 's*' }]);
     await client.access.setUser('ann', { roles: ['shop'], password: ADMIN.password });
     const asAnn = await run('groups create own --stream-prefix sa --stream-prefix sb --username ann');
-    expect(asAnn).toMatchObject(warned('only the last'));
-    for (const name of ['many', 'own']) {
-      expect((await client.groups.get(name)).source).toMatchObject({ filter: { prefix: 'sb' } });
-    }
+    expect(asAnn).toMatchObject({ code: 12, stderr });
+    expect(await Array.fromAsync(client.groups.list(), ({ name }) => name)).toEqual(['both', 'long']);
   });
 });
 
@@ -168,12 +167,13 @@ describe('a value that cannot take effect', () => {
     expect((await offline(line)).stderr).toContain(text);
   });
 
-  it('gets a warning if it limits an action on the cluster to some streams', async () => {
+  it('is refused if it seems to limit an action on the cluster to some streams', async () => {
     const { address } = await startSecured();
     const set = ['roles', 'set', 'r', '--address', address, '--username', ADMIN.username, '--grant'];
     const grant = (text: string) => runInProcess([...set, text], [], { GRAVEYAR_PASSWORD: ADMIN.password });
-    expect(await grant('read,full-backup on a*')).toMatchObject(warned('"on a*" does not limit full-backup'));
-    expect(await grant('read,full-backup')).toMatchObject({ code: 0, stderr: '' });
+    expect((await grant('read,full-backup on a*')).stderr).toContain('cannot limit full-backup');
+    expect((await grant('read,full-backup')).stderr).toContain('names no streams');
+    expect(await grant('full-backup')).toMatchObject({ code: 0, stderr: '' });
   });
 
   it('gets a warning if it is the tag prefix of an updated group with another strategy', async () => {

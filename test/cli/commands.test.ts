@@ -218,7 +218,7 @@ describe('import and export', () => {
       const before = Date.now();
       for (const duplicates of [0, 3]) {
         const result = await graveyar(
-          ['import', '-', '--name', 'x', '--keep-times', '--json', ...address],
+          ['import', '-', '--name', 'x', '--keep-times', '--original-times', '--json', ...address],
           file.join(''),
         );
         expect(JSON.parse(result.stdout)).toMatchObject({ events: 3, duplicates });

@@ -136,7 +136,7 @@ describe('a server that fills its disk', { timeout: 180_000 }, () => {
     await expect(client.cluster.invite()).rejects.toMatchObject({ code: 'MEMBERSHIP_REFUSED' });
     expect(await client.append('s', [{ id: nth(ids, 2), type: 't' }])).toMatchObject({ firstRevision: 2 });
 
-    const subscription = client.subscribe({ stream: 's', after: 1 })[Symbol.asyncIterator]();
+    const subscription = client.subscribe({ stream: 's', after: 1 }, { store: 'any' })[Symbol.asyncIterator]();
     expect((await subscription.next()).value).toMatchObject({ id: ids[2] });
     disk.vacate();
     ids.push(await appendWhenThereIsRoom(client, 's'));
@@ -182,8 +182,8 @@ describe('a member of a larger cluster without any free space or reserve file', 
       return server.exited;
     });
     const readiness = async (): Promise<string> => (await fetch(`http://127.0.0.1:${metricsPort}/readyz`)).text();
-    await expect.poll(readiness).toContain('waiting for free disk space');
+    await expect.poll(readiness).toContain('quarantined: disk-full');
     disk.vacate();
-    await server.serving;
+    await eventually('the start', () => server.log.some(({ message }) => message === 'store recovered'));
   });
 });

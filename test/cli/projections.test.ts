@@ -59,7 +59,7 @@ it('operates server projections, which go back with a restore', async () => {
 
   await run(`backup create --to ${path}/backup`);
   const later = await append(2);
-  const erased = await run('stream erase in --revisions 1 --reason request --yes --wait');
+  const erased = await run('stream erase in --revisions 1 --reason request --yes --wait', false);
   expect(erased.match(/server projection "\w+"/g)).toEqual(['server projection "all"']);
   expect(await run('projections reset all', false)).toContain('--yes');
   await run('projections reset all --yes');
@@ -78,9 +78,9 @@ it('operates server projections, which go back with a restore', async () => {
   await run('projections delete all --yes');
   expect(await run('projections delete all --yes', false)).toContain('does not exist');
   await run('projections delete each --yes');
-  const left = await run('stream erase in --reason request --yes --wait');
+  const left = await run('stream erase in --reason request --yes --wait', false);
   expect(left.match(/deleted server projection "\w+"/g)).toEqual(['deleted server projection "each"']);
-  expect(left).toContain("graveyar read --all --tag '$projection:each'");
+  expect(left).toMatch(/graveyar read --all --tag '\$projection:each'.*\n.*--accept 'output:each'/);
   expect(await run('read --all --tag $projection:each')).toContain('$projections-each-in-result');
 });
 

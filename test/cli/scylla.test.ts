@@ -81,6 +81,7 @@ class Scylla {
 }
 
 const INIT = ['cql', 'init', '--create-keyspace', '1'];
+const CHECKING = [INIT, ['cql', 'check'], ['serve', '--storage', 'cql', '--metrics-port', '0']];
 
 it('init makes a keyspace without tablets, in which only expired nodes skip the repair', async () => {
   const scylla = new Scylla();
@@ -167,13 +168,25 @@ it.each<[string, Answer, string]>([
   expect(stdout).toContain('servers can use the keyspace shop, but a power failure');
 });
 
+it.each(['2024.2.11', '2025.1.1-0.20250401.0123456789ab', '6.2.3-0.20250119.bff9ddde1283'])(
+  'refuses version %s, unless the risk is accepted',
+  async (version) => {
+    const scylla = new Scylla();
+    scylla.versions = [{ version }];
+    for (const command of CHECKING) {
+      const { code, stderr } = await scylla.run(...command);
+      expect([code, stderr]).toEqual([EXIT.failed, expect.stringMatching(/2025\.1\.2.*--cql-accept-old-scylla/)]);
+    }
+    const { code, stderr } = await scylla.run('cql', 'check', '--cql-accept-old-scylla');
+    expect([code, stderr]).toEqual([0, expect.stringContaining(`runs ScyllaDB ${version}`)]);
+  },
+);
+
 it.each<[string, Answer, string]>([
-  ['old', [{ version: '2024.2.11' }], 'runs ScyllaDB 2024.2.11, which is not supported: upgrade it to 2025.1.2'],
-  ['one patch too old', [{ version: '2025.1.1-0.20250401.0123456789ab' }], 'upgrade it to 2025.1.2'],
-  ['open source', [{ version: '6.2.3-0.20250119.bff9ddde1283' }], 'upgrade it to 2025.1.2'],
+  ['no number', [{ version: 'development' }], 'names no version number'],
   ['hidden', { code: CODES.unauthorized, message: 'no SELECT permission' }, 'GRANT SELECT ON system.versions'],
   ['in no table', { code: CODES.invalid, message: 'unconfigured table versions' }, 'cannot check that the version'],
-])('warns of a version that is %s, and accepts it as earlier releases did', async (_, versions, warning) => {
+])('warns of a version that is %s, and accepts it', async (_, versions, warning) => {
   const scylla = new Scylla();
   scylla.versions = versions;
   const { code, stderr } = await scylla.run(...INIT);
@@ -187,12 +200,13 @@ it.each(['2025.1.2', '2025.1.10-0.20251101', '2026.2.0~rc1'])('does not warn of 
   expect(await scylla.run(...INIT)).toMatchObject({ code: 0, stderr: '' });
 });
 
-it('warns of a keyspace without a commit log, and accepts it as earlier releases did', async () => {
+it('refuses a keyspace without a commit log', async () => {
   const scylla = new Scylla();
   scylla.hasDurableWrites = false;
-  const { code, stderr } = await scylla.run(...INIT);
-  expect(code).toBe(0);
-  expect(stderr).toContain('ALTER KEYSPACE shop WITH durable_writes = true');
+  for (const command of [...CHECKING, ['cql', 'check', '--cql-accept-unsynced']]) {
+    const { code, stderr } = await scylla.run(...command);
+    expect([code, stderr]).toEqual([EXIT.failed, expect.stringContaining('KEYSPACE shop WITH durable_writes = true')]);
+  }
 });
 
 it('repeats a statement that hit a rate limit, but no other error of configuration', async () => {

@@ -2,8 +2,6 @@
  * Says in words what a default ACL allows. Pure.
  */
 import type { DefaultAclList } from '../../client/index.ts';
-import { ACL_LISTS, ACL_MEMBERS } from '../../domain/removal/metadata-document.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
 import { DOLLAR_STREAMS, EVERYBODY, isView, USER_STREAMS } from '../../security/default-acl.ts';
 
 const VERBS: Readonly<Record<string, string>> = {
@@ -31,16 +29,6 @@ export function describeDefaultAcl(lists: readonly DefaultAclList[]): string {
   if (lists.some(({ streams }) => streams === USER_STREAMS)) lines.push(...OF_SETTINGS);
   if (lists.some(({ streams }) => isView(streams))) lines.push(OF_VIEWS);
   return ["beside the grants, and unless a stream's own ACL decides:", ...lines].join('\n  ');
-}
-
-/** Returns a warning for each list that valid settings lack, and that so admits every user. */
-export function missingLists(settings: string): string[] {
-  const given = parseObject(settings.trim())?.[USER_STREAMS] ?? {};
-  return ACL_LISTS.filter((list) => !Object.hasOwn(given, ACL_MEMBERS[list])).map(
-    (list) =>
-      `${USER_STREAMS} has no ${ACL_MEMBERS[list]}, so every user may ${right(list, USER_STREAMS)}; ` +
-      `"${ACL_MEMBERS[list]}":[] admits only administrators`,
-  );
 }
 
 function whoIs(names: readonly string[]): string {

@@ -7,21 +7,20 @@ import type { DefaultAclList, Grant, GraveyarClient, Role } from '../../client/i
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { CLUSTER_ACTIONS } from '../../security/role.ts';
+import { parseGrant, printGrant } from '../../security/grant-text.ts';
 import { SETTINGS } from '../../security/default-acl.ts';
-import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { runsAccess, tableOf } from './access-command.ts';
 import type { AccessCommandResult } from './access-command.ts';
-import { describeDefaultAcl, missingLists } from './default-acl-text.ts';
+import { describeDefaultAcl } from './default-acl-text.ts';
 
 const HELP = `
 A grant is a list of actions. For actions on streams, add "on" and a stream id, or a prefix of ids that ends with "*".
-Actions on streams: read, append, delete, erase, metadata, backup, match-hidden, match-hidden-fields.
-Actions on the cluster: cluster-read, cluster-admin, users, full-backup.
+Actions on streams: read, append, delete, erase, metadata, backup, match-hidden-fields.
+Actions on the cluster take no streams: cluster-read, cluster-admin, users, full-backup.
 Actions on consumer groups: group-consume, group-admin, group-push (for webhooks). All need read too, for all streams that the consumer group delivers.
 The action backup reads streams and their metadata whatever their ACLs say. A complete export needs it on *.
-The action match-hidden lets the condition of a transaction fail on events that an ACL hides, without showing them. A condition that names a field needs match-hidden-fields instead.
+A condition that names a field needs the action match-hidden-fields. It then also fails on the events of those streams that an ACL hides.
 The action full-backup, for "graveyar backup create", reads everything, including the hashes of passwords and tokens.
 The action users is as powerful as the role admin, because its holders can give themselves any role.
 So is cluster-admin, which the role operator has: its holders can add a member that requires no authentication.
@@ -35,7 +34,7 @@ Examples:
 
 const DEFAULT_ACL_HELP = `
 Where the ACL of a stream has no list, the default ACL allows access beside the grants. The JSON is that of KurrentDB.
-$userStreamAcl covers the streams that do not begin with $. A list that it lacks admits every user.
+$userStreamAcl covers the streams that do not begin with $. It needs all five lists, and [] admits only administrators.
 $systemStreamAcl covers $all and the streams that begin with $, but never the system streams of the store.
 Once there are such settings, every user may read the views $ce- and $et-, until --view gives one an ACL.
 A view shows only the events that the user may also read in their own streams.
@@ -66,11 +65,6 @@ export function addRolesCommand(program: Command, terminal: Terminal): void {
     for (const user of users.filter(({ roles: held }) => !held.includes(name))) {
       await client.access.setUser(user.name, { roles: [...user.roles, name] });
     }
-    for (const { actions, streams } of grant.filter((one) => one.streams !== '*')) {
-      for (const action of CLUSTER_ACTIONS.filter((one) => actions.includes(one))) {
-        warningsTo(terminal)(`--grant: "on ${streams}" does not limit ${action}, which applies to the whole cluster`);
-      }
-    }
     return { value: { role: name }, text: `role ${name} was set` };
   });
   const remove = roles.command('remove <role>').description('remove a role; its holders lose what it grants');
@@ -89,7 +83,6 @@ function addDefaultAclCommands(roles: Command, terminal: Terminal): void {
     .addHelpText('after', DEFAULT_ACL_HELP);
   runsAccess(set, terminal, async (client, document, { view: stream = SETTINGS }) => {
     await client.access.setDefaultAcl(stream, document);
-    if (stream === SETTINGS) for (const warning of missingLists(document)) warningsTo(terminal)(warning);
     const defaultAcl = await client.access.defaultAcl();
     return { value: { stream, defaultAcl }, text: `the default ACL was set\n${describeDefaultAcl(defaultAcl)}` };
   });
@@ -98,7 +91,7 @@ function addDefaultAclCommands(roles: Command, terminal: Terminal): void {
     .description('remove the default ACL, with the ACLs of all views')
     .option('--view <name>', 'remove only the ACL of this view');
   runsAccess(remove, terminal, async (client, _, { view }) => {
-    await client.access.removeDefaultAcl({ view });
+    await client.access.removeDefaultAcl(view === undefined ? {} : { view });
     const removed = view === undefined ? 'the default ACL' : `the ACL of ${view}`;
     return { value: { removed: view ?? SETTINGS }, text: `${removed} was removed` };
   });
@@ -110,7 +103,7 @@ async function listRoles({ access }: GraveyarClient): Promise<AccessCommandResul
   const { text } = tableOf<Role>(roles, {
     role: ({ name }) => name,
     'built in': ({ builtIn }) => (builtIn ? 'yes' : 'no'),
-    grants: ({ grants }) => grants.map(({ actions, streams }) => `${actions.join(',')} on ${streams}`).join('; '),
+    grants: ({ grants }) => grants.map(printGrant).join('; '),
   });
   if (defaultAcl.length === 0) return { value: roles, text };
   const lists = tableOf<DefaultAclList>(defaultAcl, {
@@ -123,7 +116,7 @@ async function listRoles({ access }: GraveyarClient): Promise<AccessCommandResul
 }
 
 function grantArgument(text: string, previous: readonly Grant[] = []): readonly Grant[] {
-  const [, actions = '', streams = '*'] = /^(\S+)(?: on (.+))?$/.exec(text) ?? [];
-  if (actions === '') throw new InvalidArgumentError('It must be like "read,append on orders-*".');
-  return [...previous, { actions: actions.split(','), streams }];
+  const grant = parseGrant(text);
+  if (typeof grant === 'string') throw new InvalidArgumentError(grant);
+  return [...previous, grant];
 }

@@ -101,9 +101,8 @@ function describeSource({ source }: ConsumerGroup): string {
   const { filter } = source;
   if (filter === undefined) return 'all';
   if (filter.kind !== 'query') return `${filter.kind} ${'prefix' in filter ? filter.prefix : filter.pattern}`;
-  return filter.query.items
-    .map(({ types, tags }) => [...types, ...tags.map((tag) => `#${tag}`)].join(' '))
-    .join(' or ');
+  const items = filter.query.items.map(({ types, tags }) => [...types, ...tags.map((tag) => `#${tag}`)].join(' '));
+  return items.join(' or ') + (filter.streamPrefix === undefined ? '' : ` in ${filter.streamPrefix}*`);
 }
 
 function lagText({ lagEvents, lagIsUpperBound }: ConsumerGroup): string {

@@ -10,7 +10,7 @@ import { CommandFailure } from '../../exit/failure.ts';
 import { delay } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { eventTimeOf } from '../events/event-time.ts';
-import { addFilterFlags, lastFilterOf, selectionOf } from '../events/filter-flags.ts';
+import { addFilterFlags, selectionOf } from '../events/filter-flags.ts';
 import type { FilterFlags } from '../events/filter-flags.ts';
 import { unguarded } from '../guarded-output.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
@@ -39,6 +39,7 @@ interface ShowFlags extends ServerFlags {
 }
 
 const UNUSED_TAG_PREFIX = '--tag-prefix has no effect without --strategy by-tag';
+const ONE_FOR_EACH = 'create a consumer group for each';
 
 const HELP = `
 Examples:
@@ -114,10 +115,7 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
   addParkedCommands(groups, terminal);
 }
 
-/**
- * A consumer group stores one filter. Where that filter cannot have all values of a repeated flag,
- * it gets the last value, because released versions accepted such a command.
- */
+/** A consumer group stores one filter, which must have all values of a repeated flag. */
 async function createGroup(
   client: GraveyarClient,
   name: string,
@@ -125,20 +123,17 @@ async function createGroup(
   webhook: NewGroup['webhook'],
   terminal: Terminal,
 ): Promise<void> {
-  const warn = warningsTo(terminal);
-  if (flags.tagPrefix !== undefined && flags.strategy !== 'by-tag') warn(UNUSED_TAG_PREFIX);
+  if (flags.tagPrefix !== undefined && flags.strategy !== 'by-tag') warningsTo(terminal)(UNUSED_TAG_PREFIX);
   const options = { signal: terminal.interrupted };
-  const createWithLast = async (why: string): Promise<void> => {
-    await client.groups.create(name, { ...newGroup(flags, lastFilterOf(flags, flags.stream)), webhook }, options);
-    warn(`the consumer group has only the last prefix or pattern, because ${why}; create a consumer group for each`);
-  };
   const { filter, matches } = await selectionOf(flags, flags.stream, terminal);
-  if (matches !== undefined) return createWithLast('they do not fit into one RE2 pattern');
+  if (matches !== undefined)
+    throw new CommandFailure(`the prefixes or patterns do not fit into one RE2 pattern; ${ONE_FOR_EACH}`, EXIT.usage);
   try {
     await client.groups.create(name, { ...newGroup(flags, filter), webhook }, options);
   } catch (error) {
     if (!(error instanceof PermissionDeniedError) || (flags.streamPrefix ?? []).length < 2) throw error;
-    await createWithLast('several prefixes need rights on all streams');
+    const message = `${error.message}; several prefixes need the rights on *, so ${ONE_FOR_EACH}`;
+    throw new CommandFailure(message, EXIT.denied, { cause: error });
   }
 }
 

@@ -7,6 +7,8 @@ import type { Command } from 'commander';
 import { parkedFilterOf } from '../../client/consumer-groups/parked-events.ts';
 import type { GraveyarClient, ParkedEvent, ParkedFilter, ParkedSelection } from '../../client/index.ts';
 import { LINK_TYPE, linkTarget } from '../../domain/query/derived-stream.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
 import { eventTimeOf } from '../events/event-time.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -22,6 +24,7 @@ interface ListFlags extends ServerFlags, ParkedFilter {
 }
 
 interface SelectionFlags extends ServerFlags, ParkedFilter {
+  readonly all?: boolean;
   readonly releaseHeld?: boolean;
   readonly id?: readonly number[];
   readonly before?: string;
@@ -30,6 +33,7 @@ interface SelectionFlags extends ServerFlags, ParkedFilter {
 
 /** The table is printed in parts of this many rows. */
 const ROWS_PER_TABLE = 100;
+const NEEDS_SELECTION = 'pass either --all, or a selection: --id, --before, --stream, --type or --reason';
 const NOTHING_REPLAYED =
   'note: a held event stays parked until you also select the failed event before it; see "graveyar groups parked"\n';
 
@@ -50,21 +54,23 @@ export function addParkedCommands(groups: Command, terminal: Terminal): void {
   );
   const discard = groups.command('discard').description('discard parked events for good').argument('<name>');
   addSelectionFlags(discard)
+    .option('--all', 'discard all parked events')
     .option('--release-held', 'replay the held events that no failed event precedes then')
     .option('--yes', 'do not ask for confirmation')
-    .action((name: string, flags: SelectionFlags) =>
-      withClient(flags, terminal, async (client) => {
-        const selection = selectionOf(flags);
-        const which = Object.keys(selection).length === 0 ? 'all' : 'the selected';
+    .action((name: string, flags: SelectionFlags) => {
+      const { all = false, releaseHeld = false } = flags;
+      const selection = selectionOf(flags);
+      if (all === Object.keys(selection).length > 0) throw new CommandFailure(NEEDS_SELECTION, EXIT.usage);
+      return withClient(flags, terminal, async (client) => {
+        const which = all ? 'all' : 'the selected';
         await confirm(`Discard ${which} parked events of consumer group "${name}"?`, flags, terminal);
-        const { releaseHeld = false } = flags;
-        const options = { signal: terminal.interrupted };
-        const { discarded, replayed } = await client.groups.unpark(true, name, { ...selection, releaseHeld }, options);
+        const [selected, options] = [{ ...selection, all, releaseHeld }, { signal: terminal.interrupted }];
+        const { discarded, replayed } = await client.groups.unpark(true, name, selected, options);
         await write(terminal.stdout, `discarded: ${counted(discarded, 'event')}\n`);
         if (releaseHeld) await write(terminal.stdout, `released: ${counted(replayed, 'held event')}\n`);
         if (discarded === 0) await noteLinks(client, name, flags, terminal);
-      }),
-    );
+      });
+    });
 }
 
 function addParkedFlags(command: Command): Command {

@@ -43,7 +43,7 @@ export function addSettingsFlags(command: Command): Command {
     .addOption(
       wordFlag(
         '--after-parked <policy>',
-        'what happens to the later events of a stream after one is parked: continue delivers them, and hold parks them too (default: continue)',
+        'what happens to the later events of a stream after one is parked: continue delivers them, and hold parks them too (default: hold with the strategies ordered and by-tag)',
         ['continue', 'hold'],
       ),
     )

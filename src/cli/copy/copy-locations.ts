@@ -138,7 +138,7 @@ async function asking<T>(
 
 function useTables<T>(settings: Settings, work: (tables: CqlTables) => Promise<T>): Promise<T> {
   return useDatabase(settings, undefined, async (session) => {
-    const { schema } = await checkDatabase(session, settings.cqlAcceptUnsynced);
+    const { schema } = await checkDatabase(session, settings);
     await followReplication(session);
     await agreeOnConsistency(session);
     return work(databaseTables(session, STORE, schema));

@@ -4,6 +4,7 @@
  */
 import { Buffer } from 'node:buffer';
 import type { RecordedEvent } from '../../domain/event.ts';
+import { fieldNames } from '../../domain/removal/erased-fields.ts';
 import { formatEventLine } from '../../import-export/event-line.ts';
 import { oneLine } from '../table.ts';
 import { write } from '../terminal.ts';
@@ -31,6 +32,7 @@ export function createEventPrinter(terminal: Terminal, json: boolean): EventPrin
         new Date(event.createdAt / 1000).toISOString(),
         oneLine(event.streamId, 60).padEnd(20),
         oneLine(event.type, 60).padEnd(20),
+        ...(event.erasedFields ? [`(erased: ${fieldNames(event.erasedFields).join(', ')})`] : []),
         event.erased === true ? '(erased)' : preview(event.data),
       ].join('  ');
       await write(stdout, `${heading}${oneLine(line, width).trimEnd()}\n`);

@@ -1,6 +1,7 @@
 /**
- * The flags that filter events of the whole store. A filter that is stored has only one kind of
- * them. Commands that read or follow the store add those of `search-flags.ts`.
+ * The flags that filter events of the whole store. A filter that is stored can combine only a
+ * stream prefix, types and tags. Commands that read or follow the store add those of
+ * `search-flags.ts`.
  */
 import type { Command } from 'commander';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
@@ -79,16 +80,17 @@ export async function selectionOf(
  * Returns the filter with only the last value of a repeated prefix or pattern, or null without
  * flags. Throws as {@link selectionOf} does.
  */
-export function lastFilterOf(flags: FilterFlags, stream: string | undefined): Filter | null {
+function lastFilterOf(flags: FilterFlags, stream: string | undefined): Filter | null {
   const found = TEXT_FLAGS.flatMap(([key, kind]) => (flags[key] ?? []).slice(-1).map((text) => textFilter(kind, text)));
   if (flags.type !== undefined || flags.tag !== undefined) {
     found.push({ kind: 'query', query: { items: [{ types: flags.type ?? [], tags: flags.tag ?? [] }] } });
   }
-  const [filter] = found;
+  const [filter, other] = found;
   if (filter === undefined) return null;
   if (stream !== undefined) throw new CommandFailure('filters cannot be combined with a stream', EXIT.usage);
-  if (found.length > 1) {
-    throw new CommandFailure('use only one kind of filter; only --type and --tag can be combined', EXIT.usage);
-  }
-  return filter;
+  if (other === undefined) return filter;
+  const [streamPrefix, ...more] = flags.streamPrefix ?? [];
+  if (other.kind === 'query' && streamPrefix !== undefined && more.length === 0) return { ...other, streamPrefix };
+  const message = 'use only one kind of filter; only --type, --tag and one --stream-prefix can be combined';
+  throw new CommandFailure(message, EXIT.usage);
 }

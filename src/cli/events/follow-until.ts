@@ -26,7 +26,8 @@ export async function* followUntil(
   if (millis > 0) {
     const over = new AbortController();
     const cancel = clock.setTimer(millis, () => over.abort());
-    const events = client.subscribe({ ...selection, after }, { signal: AbortSignal.any([signal, over.signal]) });
+    const either = AbortSignal.any([signal, over.signal]);
+    const events = client.subscribe({ ...selection, after }, { signal: either, store: 'any' });
     try {
       for await (const event of events) {
         if (event.createdAt >= before) return;

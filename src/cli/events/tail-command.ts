@@ -63,7 +63,7 @@ async function tail(stream: string | undefined, flags: TailFlags, terminal: Term
   await withClient(flags, terminal, async (client) => {
     const events =
       before === null
-        ? client.subscribe(target, { signal: interrupted })
+        ? client.subscribe(target, { signal: interrupted, store: 'any' })
         : followUntil(client, target, before, terminal);
     try {
       for await (const event of events) {

@@ -12,6 +12,7 @@ import type { GraveyarClient, ReadFilter, ReadLimits, SearchProgress } from '../
 import { ON_FINDINGS } from '../../client/read/read-requests.ts';
 import type { OnFindings } from '../../client/read/read-requests.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import { parseEventTime } from '../../lib/text/parse-time.ts';
 import { counted } from '../../lib/text/quantities.ts';
@@ -27,7 +28,9 @@ import { addServerFlags, countArgument, serverFlagNames, withClient } from '../s
 import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { warnIfUnused } from '../unused-flags.ts';
-import { checkBackupRight } from '../../import-export/backup-right.ts';
+import { AclLines } from '../../import-export/acl-lines.ts';
+import type { StreamLine } from '../../import-export/acl-lines.ts';
+import { checkBackupRight, hasBackupRight } from '../../import-export/backup-right.ts';
 import { emptyStreams } from '../../import-export/empty-streams.ts';
 import { StreamNotes } from '../../import-export/stream-notes.ts';
 import { isLateLine, lastPosition, lateMetadata } from '../../import-export/late-metadata.ts';
@@ -56,12 +59,16 @@ const LINE_START = '{"stream":';
 const NO_SYSTEM_EVENTS =
   '--system has no effect on export, because system events cannot be imported; use `graveyar read --all --system --json`';
 
+const OTHER_FILTERS =
+  '--resume: the file was begun with other filters; pass those again, or export into a new file; it was not changed';
+
 const HELP = `
 Writes one JSON object per line, in the format of \`graveyar import\` and in the order of positions. --resume continues an
 interrupted export after the last complete line of the file; it rejects a file that is not an export of this store. It first
-corrects the lines of what was removed, erased or replaced since, and warns if the filter has changed. Without a filter, the
-retention, access control, custom metadata and tombstones of streams are exported too. That needs the action backup on all
-streams. With a filter or --partial, the file has only what the user may read.
+corrects the lines of what was removed, erased or replaced since, and needs the same filters. Without a filter, the retention,
+access control, custom metadata and tombstones of streams are exported too. That needs the action backup on all streams.
+With a filter or --partial, the file has only what the user may read. In every export, a line with "streamMetadata" and the
+stream's ACL precedes the first event of a restricted stream.
 
 An import assigns new positions. Without --keep-revisions, a stream whose first events were removed begins at revision 0.
 Users, roles, tokens, consumer groups and audit records are never exported; \`graveyar copy\` keeps all of this. Notes on
@@ -129,27 +136,41 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
   if (flags.resume === true) notes.say('with --resume, notes name only the streams of the part that was exported now');
   if (/\.gz$/i.test(file)) notes.say('the file is not compressed; for that, use `graveyar export - | gzip`');
   if (/\.parquet$/i.test(file)) notes.say('the file has lines of JSON; for Parquet, use --format parquet');
-  if (filter !== null) notes.say('with a filter, the file has no metadata, ACLs and tombstones of streams');
-  if ((flags.from ?? 0) > 0) notes.say('with --from, the file lacks earlier metadata, and removals of earlier events');
+  if (filter !== null)
+    notes.say('with a filter, the file has the ACLs of streams, but no other metadata and no tombstones');
+  if ((flags.from ?? 0) > 0)
+    notes.say('with --from, the file lacks earlier metadata except ACLs, and removals of earlier events');
   let isContinued = false;
   try {
     const count = await withClient(flags, terminal, async (client) => {
       const limits = limitsOf(flags, terminal);
       // The file is not created before a server has answered.
       const last = await lastPosition(client, limits);
-      if (filter === null && flags.partial !== true) await checkBackupRight(client, limits);
+      using acls = await aclLinesOf(client, filter, flags, { limits, notes });
       const { keepDeleted = false } = flags;
       const digest = digestOf(flags);
       const warn = warningsTo(terminal);
       const store = file === '-' ? undefined : ((await currentStore(client, limits)) ?? undefined);
-      const correction = { client, file, hasFilter: filter !== null, digest, store, keepDeleted, limits, notes, warn };
+      const correction = {
+        client,
+        file,
+        hasFilter: filter !== null,
+        digest,
+        store,
+        keepDeleted,
+        acls,
+        limits,
+        notes,
+        warn,
+      };
       const resumption: Resumption = {
         begin: (from) => saveSelection(file, { digest, keepsDeleted: false, seesObjects: true, store, from }, warn),
         check: async (end) => {
           const saved = await savedSelection(file);
+          if (saved !== null && saved.digest !== digest) throw new CommandFailure(OTHER_FILTERS, EXIT.usage);
           await checkHistory(client, end, saved?.store, limits);
           if (saved?.store === undefined || store === undefined || saved.store.lineage === store.lineage) return null;
-          if (keepDeleted || saved.keepsDeleted || saved.digest !== digest) return null;
+          if (keepDeleted || saved.keepsDeleted) return null;
           notes.say('the export has started over, because a restore may have brought back deleted events');
           return saved.from ?? flags.from ?? 0;
         },
@@ -161,8 +182,8 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
         },
       };
       const { output, from } = await openOutput(file, flags, terminal, resumption);
-      const options = { output, from, last, filter, matches, progress, limits, notes, keepRevisions, onFindings };
-      return writeTo(file, output, terminal, () => copy(client, options));
+      const options = { output, from, last, filter, matches, progress, acls, limits, notes, keepRevisions, onFindings };
+      return await writeTo(file, output, terminal, () => copy(client, options));
     });
     const seconds = progress.seconds.toFixed(1);
     terminal.stderr.write(`exported ${counted(count, 'event')} in ${seconds} s\n`);
@@ -171,6 +192,19 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
   } finally {
     progress.finish();
   }
+}
+
+/** Rejects if the export would silently be incomplete. */
+async function aclLinesOf(
+  client: GraveyarClient,
+  filter: ReadFilter | null,
+  { partial = false }: ExportFlags,
+  options: { readonly limits: ReadLimits; readonly notes: StreamNotes },
+): Promise<AclLines> {
+  const isComplete = filter === null && !partial;
+  if (isComplete) await checkBackupRight(client, options.limits);
+  const mayBackUp = isComplete || (await hasBackupRight(client, options.limits));
+  return new AclLines(client, { ...options, hasBackupRight: mayBackUp, writesMetadata: mayBackUp && filter === null });
 }
 
 /** Runs `work`, which writes to the file, and closes the file. Explains an error of the file. */
@@ -207,6 +241,7 @@ interface CopyOptions {
   readonly filter: ReadFilter | null;
   readonly matches: FilterSelection['matches'];
   readonly progress: CommandProgress;
+  readonly acls: AclLines;
   readonly limits: ReadLimits;
   readonly notes: StreamNotes;
   readonly keepRevisions: boolean;
@@ -219,7 +254,7 @@ function limitsOf({ timeout }: ExportFlags, { interrupted: signal }: Terminal): 
 }
 
 async function copy(client: GraveyarClient, options: CopyOptions): Promise<number> {
-  const { output, from, last, filter, matches, progress, limits, notes } = options;
+  const { output, from, last, filter, matches, progress, acls, limits, notes } = options;
   // Metadata are events of system streams, which a filter for events does not match.
   const selected = filter === null ? { includeSystem: true } : { filter, [ON_FINDINGS]: options.onFindings };
   const selection = { ...(from === null ? {} : { from }), ...selected };
@@ -228,17 +263,19 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
   const onProgress = ({ examined, remaining }: SearchProgress): void =>
     progress.update(count, remaining === 0 ? 1 : examined / (examined + remaining));
   for await (const batch of client.readAll({ ...selection, ...limits, onProgress }).batches()) {
-    // A later change may outdate lines that are written. The next --resume must still see it.
-    const events = filter === null ? batch.filter(({ position }) => position < end) : batch;
-    if (events.length === 0) break;
+    // A later change may outdate lines that are written. The next --resume must still see it. A
+    // later event may also have an ACL that is newer than the one that was looked up.
+    const events = batch.filter(({ position }) => position < end);
+    // Only the end of a search has its findings.
+    if (events.length === 0 && filter === null) break;
     const wanted = matches === undefined ? events : events.filter(matches);
     const targets = await findTargets(client, wanted, limits);
-    await write(output, wanted.map((event) => lineOf(event, targets.get(event))).join(''));
+    await write(output, await acls.join(wanted.flatMap((event) => linesOf(event, targets.get(event)))));
     for (const event of wanted) {
       notes.take(event);
       if (!isSystemEvent(event)) count += 1;
     }
-    const at = events.at(-1)?.position ?? 0;
+    const at = events.at(-1)?.position ?? last ?? 0;
     progress.update(count, last === null ? null : (at - (from ?? 0) + 1) / Math.max(1, last - (from ?? 0) + 1));
   }
   if (filter === null) await finishFullExport(client, end, options);
@@ -260,10 +297,12 @@ async function finishFullExport(client: GraveyarClient, end: number, options: Co
   for (const stream of (await changesSince(client, end, limits)).keys()) notes.add('changed', stream);
 }
 
-/** The line of an event or of a stream's metadata; empty for other events of system streams. */
-function lineOf(event: RecordedEvent, target: LinkedEvent | null | undefined): string {
-  const line = isSystemEvent(event) ? formatMetadataLine(event) : formatEventLine(event, target);
-  return line === null ? '' : `${line}\n`;
+/** The line of an event or of a stream's metadata. Other events of system streams have none. */
+function linesOf(event: RecordedEvent, target: LinkedEvent | null | undefined): StreamLine[] {
+  const { streamId } = event;
+  const isMetadata = isSystemEvent(event);
+  const text = isMetadata ? formatMetadataLine(event) : formatEventLine(event, target);
+  return text === null ? [] : [{ text, isMetadata, stream: (isMetadata ? subjectOf(streamId) : null) ?? streamId }];
 }
 
 /** What `--resume` asks of the store. */

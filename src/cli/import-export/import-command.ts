@@ -35,7 +35,17 @@ const COLUMN_FLAGS = [
   'addStreamPrefix',
   'tagColumn',
 ];
-const FILE_FLAGS = [...COLUMN_FLAGS, 'name', 'format', 'array', 'trim', 'timeZone', 'timeFormat', 'ignoreRevisions'];
+const FILE_FLAGS = [
+  ...COLUMN_FLAGS,
+  'name',
+  'format',
+  'array',
+  'trim',
+  'timeZone',
+  'timeFormat',
+  'ignoreRevisions',
+  'unbuffered',
+];
 
 const HELP = `
 The file has one JSON object per line, or is a JSON array of them. It may be compressed with gzip:
@@ -44,15 +54,17 @@ The file has one JSON object per line, or is a JSON array of them. It may be com
 for any other bytes. "metadata" has the same three forms. "contentType" defaults to the type of the form. "revision",
 "position" and "createdAt", which export writes, are kept only with a flag, but "revision" must not go back within a stream.
 A line with "streamMetadata" sets the retention, access control and custom metadata of its stream; with "tombstone":true,
-it closes the stream for good. An exported link gets the revision that its event has in this store.
+it closes the stream for good. The import stops if the line would remove or widen an ACL of this store. With "onlyAcl":true,
+the line only adds or narrows lists of the ACL. Readers are set before a stream's events, so piped JSON first goes to a temporary file. An
+exported link gets the revision that its event has in this store.
 
 The file may also be a table: CSV with a header, or the output of PostgreSQL's row_to_json or json_agg. --column says which
 column holds a field. "dataHex" and "metadataHex" take bytea or hex digits. Ids that are numbers or text become stable UUIDs.
 
 The events are appended in the order of the file. --keep-times also keeps their "createdAt". Event times never go back, so
 the store must have no newer event: with authentication or an archive, start a new store with --await-import. An event that
-is older than the one before it gets that event's time, and a time in the future becomes the current time. The result
-lists these changes, and --dry-run shows them beforehand. Times look like 2026-01-31T12:00:00Z or 2026/01/31 12:00.
+is older than the one before it gets that event's time, and a time in the future becomes the current time. A change of more
+than an hour stops the import, unless you pass --original-times. Times look like 2026-01-31T12:00:00Z or 2026/01/31 12:00.
 --time-format also reads Unix times, and dates like 31.01.2026, 31-Jan-26 or 1/31/2026 1:45 PM.
 
 An invalid line stops the import, and no later line is imported. Correct or delete the line and import the file again: the
@@ -109,6 +121,13 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
     .option('--keep-revisions', 'give each event the "revision" of its line, and leave links as they are')
     .option('--original-times', 'add the time of each event in the source to its metadata, as "originalCreatedAt"');
   addInputFlags(command)
+    .addOption(
+      new Option(
+        '--allow-wider-acls',
+        'let the file replace or remove the ACLs of this store; with --rebuild: accept ACLs that have gained readers',
+      ).conflicts('from'),
+    )
+    .option('--unbuffered', 'import piped JSON as it arrives, for an endless pipe; each ACL must precede its events')
     .option('--dry-run', 'write nothing, and report what would be refused or changed')
     .addOption(
       new Option(

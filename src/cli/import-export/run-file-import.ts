@@ -3,7 +3,7 @@
  */
 import { createReadStream, statSync } from 'node:fs';
 import { basename } from 'node:path';
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import type { GraveyarClient } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -13,7 +13,7 @@ import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { chunksOf } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import type { Reread } from '../../import-export/early-acls.ts';
+import type { Reread } from '../../import-export/check-input.ts';
 import { importEvents } from '../../import-export/import-events.ts';
 import type { ImportResult } from '../../import-export/import-events.ts';
 import { Columns } from '../../import-export/input/columns.ts';
@@ -21,6 +21,7 @@ import type { ColumnFlags, InputOptions } from '../../import-export/input/column
 import { openInput } from '../../import-export/input/input-format.ts';
 import { LineParser } from '../../import-export/input/line-parser.ts';
 import type { LineBatch } from '../../import-export/input/line-source.ts';
+import { HeldInput } from './held-input.ts';
 
 /** The flags, as commander passes them. */
 export interface FileImportFlags extends ServerFlags, ColumnFlags, Omit<InputOptions, 'columns'> {
@@ -28,6 +29,8 @@ export interface FileImportFlags extends ServerFlags, ColumnFlags, Omit<InputOpt
   readonly keepTimes?: boolean;
   readonly keepRevisions?: boolean;
   readonly originalTimes?: boolean;
+  readonly allowWiderAcls?: boolean;
+  readonly unbuffered?: boolean;
   readonly dryRun?: boolean;
   readonly timeZone?: string;
 }
@@ -53,34 +56,68 @@ export function runFileImport(
 ): Promise<ImportResult & { readonly seconds: number }> {
   const { keepTimes = false, keepRevisions = false, originalTimes = false, dryRun = false } = flags;
   const { clock, interrupted } = terminal;
-  return withInput(file, flags, terminal, ({ client, batches, parser, reread, progress, bytes }) => {
+  const { ignoreRevisions = false, allowWiderAcls = false, unbuffered = false } = flags;
+  const work = ({ client, batches, parser, reread, progress, bytes }: OpenInput): Promise<ImportResult> => {
     const onProgress = (events: number, read: number): void =>
       progress.update(events, bytes === null ? null : read / bytes);
     const options = { parser, keepTimes, keepRevisions, originalTimes, dryRun, clock, onProgress, interrupted };
-    return importEvents(batches, client, { ...options, reread, ignoreRevisions: flags.ignoreRevisions === true });
-  });
+    return importEvents(batches, client, { ...options, reread, ignoreRevisions, allowWiderAcls });
+  };
+  return withInput(file, flags, terminal, work, { holdsPipe: !unbuffered });
 }
 
-/** Runs `work` with the file, and adds the time that it has taken to its result. */
+/**
+ * Runs `work` with the file, and adds the time that it has taken to its result. With `holdsPipe`,
+ * piped JSON can be read again.
+ */
 export async function withInput<T extends { readonly events: number }>(
   file: string,
   flags: FileImportFlags,
   terminal: Terminal,
   work: (input: OpenInput) => Promise<T>,
+  { holdsPipe = false } = {},
 ): Promise<T & { readonly seconds: number }> {
   const { clock, interrupted } = terminal;
   const input: InputOptions = { ...flags, columns: new Columns(flags) };
   const zone = flags.timeZone === undefined ? null : timeZoneOf('--time-zone', flags.timeZone);
   const { source, bytes } = open(file, terminal);
   const progress = new CommandProgress({ clock, stream: terminal.stderr, unit: 'events' });
+  await using held = new HeldInput();
+  const hold = async (piped: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> => {
+    await held.fill(piped);
+    return held.read();
+  };
   try {
     const result = await withClient(flags, terminal, async (client) => {
-      const { batches, isGzip, isPlain } = await openInput(chunksOf(source, interrupted), input);
+      const chunks = chunksOf(source, interrupted);
+      const { batches, isGzip, isPlain } = await openInput(
+        chunks,
+        input,
+        holdsPipe && bytes === null ? hold : undefined,
+      );
       // A file has the same ids whether it is packed or not.
       const name = flags.name ?? basename(file, isGzip ? '.gz' : '');
       const parser = new LineParser(name, input, zone);
-      const reread: Reread | null = bytes === null ? null : () => readAgain(file, name, flags, terminal);
-      return work({ client, batches, parser, reread, progress, bytes: isPlain ? bytes : null });
+      async function* reread(): ReturnType<Reread> {
+        const again: InputOptions = { ...flags, columns: new Columns(flags) };
+        const other = new LineParser(name, again, zone);
+        const copy = held.bytes === null ? open(file, terminal).source : Readable.from(held.read());
+        try {
+          const opened = await openInput(chunksOf(copy, interrupted), again);
+          for await (const batch of opened.batches) yield { batch, parser: other };
+        } finally {
+          copy.destroy();
+        }
+      }
+      const size = held.bytes ?? bytes;
+      return work({
+        client,
+        batches,
+        parser,
+        reread: size === null ? null : reread,
+        progress,
+        bytes: isPlain ? size : null,
+      });
     });
     progress.update(result.events, 1);
     return { ...result, seconds: progress.seconds };
@@ -88,18 +125,6 @@ export async function withInput<T extends { readonly events: number }>(
     // After a failure, an open pipe would keep the process alive.
     source.destroy();
     progress.finish();
-  }
-}
-
-async function* readAgain(file: string, name: string, flags: FileImportFlags, terminal: Terminal): ReturnType<Reread> {
-  const input: InputOptions = { ...flags, columns: new Columns(flags) };
-  const parser = new LineParser(name, input, null);
-  const { source } = open(file, terminal);
-  try {
-    const { batches } = await openInput(chunksOf(source, terminal.interrupted), input);
-    for await (const batch of batches) yield { batch, parser };
-  } finally {
-    source.destroy();
   }
 }
 

@@ -37,7 +37,10 @@ export async function runRebuild(path: string, flags: Flags, terminal: Terminal)
       await checkRelease(client);
       const origin = await file.load(batches, parser, await newestTime(client));
       const shared = await sharedHistory(client, origin);
-      const rebuild = new Rebuild(client, file, shared, terminal.interrupted);
+      const rebuild = new Rebuild(client, file, shared, {
+        interrupted: terminal.interrupted,
+        allowWiderAcls: flags.allowWiderAcls === true,
+      });
       await rebuild.plan();
       const warnings = new Warnings();
       const blank = warnOfPlans(file, warnings);
@@ -46,7 +49,7 @@ export async function runRebuild(path: string, flags: Flags, terminal: Terminal)
       let events = 0;
       for (const copy of rebuild.copies()) {
         readers.foresee(copy);
-        file.noteTags(copy);
+        file.noteCopy(copy);
         events += 1;
       }
       await readers.followOutput();

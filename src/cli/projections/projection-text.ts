@@ -45,6 +45,7 @@ export function projectionText(projection: ServerProjection): string {
     ['owner', projection.owner || null],
     ['declared', projection.declaredBy ? `in Kubernetes, by GraveyarProjection ${projection.declaredBy}` : null],
     ['version', String(projection.version)],
+    ['deployed', projection.deployedVersion ? `as the application's version ${projection.deployedVersion}` : null],
     ...projection.logs.map((message) => ['log', message] as const),
   ];
   return labelled(lines);

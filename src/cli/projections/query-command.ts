@@ -16,6 +16,7 @@ import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
 import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
+import { checkTimeZones } from '../../jobs/projections/time-zones.ts';
 import { Sandbox } from '../../jobs/projections/sandbox/sandbox.ts';
 import { faultText } from '../../jobs/projections/sandbox/script.ts';
 import type { Emitted, FoldHost, Script, Step } from '../../jobs/projections/sandbox/script.ts';
@@ -66,7 +67,9 @@ export function addQueryCommand(program: Command, terminal: Terminal): void {
   addServerFlags(command).action(async (file: string, flags: QueryFlags) => {
     const sandbox = new Sandbox();
     try {
-      const script = await sandbox.load(await readScript(file, terminal), 0, flags.kurrentRules);
+      const text = await readScript(file, terminal);
+      checkTimeZones(text, flags.kurrentRules);
+      const script = await sandbox.load(text, 0, flags.kurrentRules);
       await withClient(flags, terminal, (client) => query(script, client, flags, terminal));
     } finally {
       await sandbox.close();

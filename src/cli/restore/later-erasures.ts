@@ -4,13 +4,16 @@
  *
  * Invariant: it names no stream, because an id may name the person.
  */
+import { isParkedStream } from '../../domain/consumer-group.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { handlerNameIn } from '../../domain/removal/command-snapshot.ts';
+import { fieldNames } from '../../domain/removal/erased-fields.ts';
 import { decodeErasure } from '../../domain/removal/erasure.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 
-const DANGER = 'an erasure by tag or value cannot find removed events, so a forgotten person may return';
+const DANGER =
+  'an erasure by tag or value searches no backup but the continuous archive, so a forgotten person may return';
 const NO_RECORD = 'an erasure that matched nothing leaves no record';
 
 /** Returns the warning for a user who cannot list the erasures. */
@@ -23,10 +26,12 @@ export async function* erasureWarning(events: AsyncIterable<RecordedEvent>): Asy
     const erasure = decodeErasure(data);
     const origin = new TextDecoder().decode(metadata);
     const { requestedBy = '', beganAt = createdAt, projection } = parseObject(origin) ?? {};
-    // The store erases snapshots and outdated states by itself.
-    if (erasure === null || projection !== undefined || handlerNameIn(erasure.streamId) !== null) continue;
+    // The store erases snapshots, outdated states and parked reasons by itself.
+    if (erasure === null || projection !== undefined) continue;
+    if (handlerNameIn(erasure.streamId) !== null || isParkedStream(erasure.streamId)) continue;
     const requester = requestedBy === '' ? 'no requester' : `requested by ${JSON.stringify(requestedBy)}`;
-    const request = `reason ${JSON.stringify(erasure.reason)}, ${requester}`;
+    const only = erasure.fields === undefined ? '' : `, only the fields ${JSON.stringify(fieldNames(erasure.fields))}`;
+    const request = `reason ${JSON.stringify(erasure.reason)}, ${requester}${only}`;
     if (last === undefined) yield `warning: ${DANGER}; after the import, repeat these erasures:`;
     const key = JSON.stringify([request, beganAt]);
     if (key !== last) yield `  ${formatEventTime(createdAt)}  ${request}`;

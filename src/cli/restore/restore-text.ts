@@ -26,6 +26,10 @@ const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details:
   'acl-restricted': (name, lists) => `stream ${name} stays restricted by its ACL: ${lists}`,
 };
 
+const REMEMBERED = 'The store needs authentication, as the archived one did.';
+const NOT_RECORDED =
+  'The archive does not record that the store needs authentication, as no archive of 0.8.0 or earlier does. Start the store with --authentication if it had that setting. Otherwise, every client has full access.';
+
 /** Returns the whole report as text, with newlines. */
 export function restoreText(report: RestoreReport, into: StoreLocation, member: Member): string {
   const { position, time, leftOut, erasures, restrictions, warnings } = report;
@@ -37,6 +41,8 @@ export function restoreText(report: RestoreReport, into: StoreLocation, member: 
     ...restrictions.map(({ kind, name, details }) => RESTRICTIONS[kind](name, details.join(', '))),
     ...warnings.map((warning) => `warning: ${warning}`),
     '',
+    report.needsAuthentication ? REMEMBERED : NOT_RECORDED,
+    '',
     'Next (settings and certificates are not in the archive):',
     ...nextSteps(report, into, member),
     '  Start subscribers before applications append: one that has saved only a revision or position could skip events.',
@@ -45,8 +51,9 @@ export function restoreText(report: RestoreReport, into: StoreLocation, member: 
   return `${lines.map((line) => printable(line)).join('\n')}\n`;
 }
 
-function nextSteps({ administrators }: RestoreReport, into: StoreLocation, { name, owner }: Member): readonly string[] {
-  const secured = administrators === null ? '' : ' --authentication';
+function nextSteps(report: RestoreReport, into: StoreLocation, { name, owner }: Member): readonly string[] {
+  const { administrators, needsAuthentication } = report;
+  const secured = administrators !== null || needsAuthentication ? ' --authentication' : '';
   const directory = into.kind === 'directory' ? shellQuoted(into.path) : 'DIRECTORY --cql';
   const reset = `graveyar users reset-admin ${directory} --password-file FILE`;
   const who =

@@ -195,6 +195,7 @@ class Output {
       lastRevision: now.lastRevision,
       events: loss.events,
       hasHoles: loss.lacking > 0,
+      readers: found.readers,
       since: this.#extract.moment.position,
       completesUndo: loss.completesUndo,
       isWrittenSince: loss.isWrittenSince,
@@ -202,10 +203,7 @@ class Output {
     };
     // Somebody who sets a wrong limit often overwrites the rest of the metadata by mistake. So the
     // old ACL and custom metadata are put back, but only if the stream has none now.
-    const old =
-      replaced.acl === undefined
-        ? await this.#restricted(found, withAcl(document, found.lastAcl))
-        : portableMetadata(withAcl(document, null));
+    const old = await this.#restricted(found, withAcl(document, found.lastAcl));
     return line({ streamMetadata: { ...old, ...(replaced.custom && { custom: undefined }) }, rebuild });
   }
 
@@ -219,7 +217,8 @@ class Output {
     if (acl === old) return portableMetadata(document);
     const lists = `ACL: ${changedLists(old, acl).join(', ')}`;
     const { oldAcls, undo } = this.#options;
-    if (oldAcls) this.#about('warning', stream, `is reopened by an import, which drops its ${lists}`);
+    if (oldAcls)
+      this.#about('warning', stream, `is reopened by an import with --allow-wider-acls, which drops its ${lists}`);
     else this.#about('note', stream, `stays restricted by its ${lists}${undo === undefined ? '; see --old-acls' : ''}`);
     return portableMetadata(oldAcls ? document : withAcl(document, acl));
   }

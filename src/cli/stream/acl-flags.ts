@@ -46,7 +46,7 @@ export function changedAcl(acl: StreamAcl | undefined, flags: AclFlags): StreamA
     const names = flags[LISTS[list].key] ?? acl?.[list] ?? 'roles';
     return names === 'roles' ? [] : [[list, names] as const];
   });
-  return lists.length === 0 ? undefined : Object.fromEntries(lists);
+  return Object.fromEntries(lists);
 }
 
 /** Returns a title and a value for each list that the ACL has. */

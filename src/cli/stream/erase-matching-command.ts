@@ -2,10 +2,12 @@
  * `graveyar erase`: forgets a person or a tenant, by a tag, a value or a prefix of stream ids.
  */
 import type { Command } from 'commander';
+import { checkReach } from '../../client/erasure.ts';
 import type { ErasedMatches, EraseSelector, GraveyarClient } from '../../client/index.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { APPENDED_MEANWHILE, describeMatches, NOT_SCANNED } from '../../domain/removal/erasure-advice.ts';
 import { selectsNothing } from '../../domain/removal/erasure-sum.ts';
+import { describeTypeFields } from '../../domain/removal/type-fields.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
@@ -16,24 +18,28 @@ import type { ServerFlags } from '../server-address.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { confirm } from './confirm.ts';
-import { followErasure, REASON_HELP, requesterOf, WAIT_HELP } from './erase-command.ts';
+import { addWaitFlags, followErasure, REASON_HELP, requesterOf } from './erase-command.ts';
+import type { WaitFlags } from './erase-command.ts';
+import { addFieldFlags, describeLoss, fieldsOption } from './field-flags.ts';
+import type { FieldFlags } from './field-flags.ts';
 
 type SelectorFlags = Partial<Record<'tag' | 'streamPrefix' | 'data' | 'metadata', readonly string[]>>;
 
-interface Flags extends ServerFlags, SelectorFlags {
+interface Flags extends ServerFlags, SelectorFlags, FieldFlags, WaitFlags {
   readonly within?: string;
   readonly reason?: string;
   readonly dryRun?: boolean;
   readonly scan?: boolean;
   readonly yes?: boolean;
-  readonly wait?: boolean;
 }
 
 type Request = Flags & { readonly requestedBy: string };
 
 /** Adds the command. */
 export function addEraseCommand(program: Command, terminal: Terminal): void {
-  addServerFlags(program.command('erase').description('erase the events of a person or a tenant for good'))
+  const command = addServerFlags(
+    program.command('erase').description('erase the events of a person or a tenant for good'),
+  )
     .option('--tag <tag>', 'erase the events with this tag', listArgument)
     .option('--data <key=value>', 'erase the events with this value in their JSON data: customer.id=7', listArgument)
     .option('--metadata <key=value>', 'like --data, for the metadata; commas separate alternative keys', listArgument)
@@ -42,16 +48,15 @@ export function addEraseCommand(program: Command, terminal: Terminal): void {
     .option('--reason <text>', REASON_HELP)
     .option('--dry-run', 'erase nothing, and list the streams that match')
     .option('--scan', 'search all events in spite of an index, to count those that nearly match')
-    .option('--yes', 'do not ask for confirmation')
-    .option('--wait', WAIT_HELP)
-    .action((flags: Flags) => {
-      const selector = selectorOf(flags);
-      if ((flags.reason ?? flags.dryRun) === undefined)
-        throw new CommandFailure('give --reason or --dry-run', EXIT.usage);
-      return withClient(flags, terminal, (client, connection) =>
-        erase(client, selector, { ...flags, requestedBy: requesterOf(connection) }, terminal),
-      );
-    });
+    .option('--yes', 'do not ask for confirmation');
+  addWaitFlags(addFieldFlags(command)).action((flags: Flags) => {
+    const selector = selectorOf(flags);
+    if ((flags.reason ?? flags.dryRun) === undefined)
+      throw new CommandFailure('give --reason or --dry-run', EXIT.usage);
+    return withClient(flags, terminal, (client, connection) =>
+      erase(client, selector, { ...flags, requestedBy: requesterOf(connection) }, terminal),
+    );
+  });
 }
 
 function selectorOf({ tag = [], streamPrefix = [], data = [], metadata = [], within }: Flags): EraseSelector {
@@ -73,27 +78,35 @@ async function erase(
   flags: Request,
   terminal: Terminal,
 ): Promise<void> {
+  const only = 'fields' in fieldsOption(flags) ? `${describeLoss(flags)}, where present, of ` : '';
   if (flags.dryRun === true) {
     const found = await run(client, selector, flags, terminal);
     for (const streamId of found.streamIds) await write(terminal.stdout, `${printable(streamId)}\n`);
-    return write(terminal.stdout, `dry run: would erase ${describeMatches(found)}\n`);
+    await write(terminal.stdout, describeTypes(found));
+    return write(terminal.stdout, `dry run: would erase ${only}${describeMatches(found)}\n`);
   }
   if (flags.yes !== true) {
     const found = await run(client, selector, { ...flags, dryRun: true }, terminal);
-    await confirm(`Erase for good the content of ${describeMatches(found)}?`, flags, terminal);
+    terminal.stderr.write(describeTypes(found));
+    await confirm(`Erase for good ${describeLoss(flags)} of ${describeMatches(found)}?`, flags, terminal);
   }
   const erased = await run(client, selector, flags, terminal);
-  await write(terminal.stdout, `erased: ${describeMatches(erased)}\n`);
+  await write(terminal.stdout, `erased: ${only}${describeMatches(erased)}\n${describeTypes(erased)}`);
   // A wait would end with words of success.
   if (erased.appendedMeanwhile) throw new CommandFailure(APPENDED_MEANWHILE);
+  if (flags.wait === true) checkReach(erased);
   const scope = selectsNothing(erased) ? 'earlier' : 'limited';
   if (erased.position !== null) await followErasure(client, erased.position, flags, terminal, scope);
+}
+
+function describeTypes({ types = [] }: ErasedMatches): string {
+  return types.map((one) => `${printable(describeTypeFields(one))}\n`).join('');
 }
 
 async function run(
   client: GraveyarClient,
   selector: EraseSelector,
-  { reason, requestedBy, dryRun = false, scan = false }: Request,
+  { reason, requestedBy, dryRun = false, scan = false, ...flags }: Request,
   { clock, stderr, interrupted: signal }: Terminal,
 ): Promise<ErasedMatches> {
   let remark = '';
@@ -102,6 +115,7 @@ async function run(
     .eraseMatching(selector, {
       reason,
       requestedBy,
+      ...fieldsOption(flags),
       dryRun,
       scan,
       signal,

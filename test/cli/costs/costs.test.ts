@@ -57,6 +57,9 @@ async function costsIn(size: number): Promise<Map<string, Cost>> {
   // The first list after a start also passes the store's own events.
   await scene.run('types');
   for (const task of [...tasks.SCANS, ...ONLINE]) await measure(task);
+  // The next leader erases the reasons of the deleted group, which costs what an erasure does.
+  await scene.start({ reclaimRate: '0' });
+  await scene.run('stream erasure {erasure} --wait');
   await scene.run('stream delete order-18 --yes');
   await measure('serve', () => scene.reclaimAfter(() => scene.start()));
   for (const task of tasks.REMOVALS) await measure(task, () => scene.reclaimAfter(() => scene.run(task)));

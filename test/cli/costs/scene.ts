@@ -169,7 +169,7 @@ async function fill(data: string, size: number): Promise<Values> {
       await client.untilErased(position);
       values['erasure'] = position;
       // Reads from the beginning of the store find enough events before the deleted streams.
-      await pad(client);
+      await pad(client, 100);
       for (let round = 0; round < size; round += 1) {
         const streams = Array.from({ length: DELETED_STREAMS }, (_, n) => `visit-${round}-${n}`);
         await Promise.all(streams.map((stream) => client.append(stream, [{ type: 'item-added' }])));
@@ -177,7 +177,9 @@ async function fill(data: string, size: number): Promise<Values> {
       }
     },
     async after(client) {
-      await pad(client);
+      // The time decides how many audit records follow. A read from the end that passes them may
+      // fetch three chunks, which have up to 336 pages.
+      await pad(client, 340);
       values['time'] = new Date(Date.now() - 1).toISOString();
       values['end'] = await note(client, 'rare-new', [4, 5, 6, 7]);
     },
@@ -186,6 +188,6 @@ async function fill(data: string, size: number): Promise<Values> {
 }
 
 /** Appends pages that are the same in each store. */
-async function pad(client: GraveyarClient): Promise<void> {
-  for (let n = 0; n < 100; n += 1) await client.append('padding', [{ type: 'item-added' }]);
+async function pad(client: GraveyarClient, pages: number): Promise<void> {
+  for (let n = 0; n < pages; n += 1) await client.append('padding', [{ type: 'item-added' }]);
 }

@@ -33,10 +33,15 @@ export const WITHOUT_STORE = [
   ...['dev-cluster', 'cluster bootstrap'],
 ];
 
-/** These tasks are whole too. They show that the meter sees a scan. */
+/**
+ * These tasks are whole too. They show that the meter sees a scan. An erasure by selection must
+ * find removed events, which no index has.
+ */
 export const SCANS = lines(`
   streams --all
   read --all --count
+  erase --tag customer:7 --dry-run
+  erase --data customer=c7 --dry-run
   backup verify --from {archive}
 `);
 
@@ -68,8 +73,6 @@ export const READS = lines(`
   streams --prefix note- -> note-1
   stream show order-7
   stream erasure {erasure}
-  erase --tag customer:7 --dry-run
-  erase --data customer=c7 --dry-run
   erase --stream-prefix note- --dry-run
   indexes list -> customer
   indexes wait
@@ -118,7 +121,7 @@ export const WRITES = lines(`
 `);
 
 export const GROUPS = lines(`
-  groups create g --type-prefix rare-
+  groups create g --type-prefix rare- --after-parked continue
   groups show g --json -> "lagEvents":
   groups update g --retries 0
   consume g --limit 8 --exec false
@@ -136,7 +139,7 @@ export const GROUPS = lines(`
   groups replay g --id 0
   groups discard g --id 1 --yes
   POST /groups/g/parked/replay {"selection":{"ids":[2]}}
-  POST /groups/g/parked/discard
+  POST /groups/g/parked/discard {"selection":{"all":true}}
   groups seek g --to-start --yes
   POST /groups/g/seek {"end":true}
   groups delete g --yes
@@ -146,6 +149,9 @@ export const GROUPS = lines(`
   PATCH /groups/h {"settings":{"retriesMax":0}}
   GET /groups/h
   DELETE /groups/h
+  POST /groups {"name":"t","end":true,"source":{"all":{"filter":{"query":{"items":[{"types":["a"]}]}}}}}
+  POST /groups/t/types {"filter":{"query":{"items":[{"types":["a","b"]}]}}}
+  DELETE /groups/t
   POST /webhooks {"group":{"name":"w","source":{"streamId":"empty"}},"webhook":{"url":"{url}","secret":"{secret}"}}
   PATCH /groups/w/webhook {"webhook":{"batchMax":5}}
   groups webhook w --rotate-secret
@@ -175,6 +181,7 @@ export const PROJECTIONS = lines(`
   GET /projections/q/state?partition=note-1&atLeast={end} -> "state":8
   GET /projections/q
   PUT /projections/q {"etag":"{etag}","emit":true}
+  POST /projections/q/ensure {"script":"fromCategory('note').foreachStream().when({$init:()=>0,$any:(n)=>n+3})","version":1}
   projections try p {directory}/count.js --json -> "state":"8"
   POST /projections/q/try {"script":"fromAll().when({$init:()=>0,$any:(n)=>n+1})","limit":3} -> event-limit
   GET /projections
@@ -183,7 +190,7 @@ export const PROJECTIONS = lines(`
 export const ACCESS = lines(`
   roles set watcher --grant cluster-read
   roles list
-  roles set-default-acl {"$userStreamAcl":{"$r":"watcher"}}
+  roles set-default-acl {"$userStreamAcl":{"$r":"watcher","$w":[],"$d":[],"$mr":[],"$mw":[]}}
   roles remove-default-acl
   users set ann --roles watcher --password-file {password}
   users change-password --password-file {password}
@@ -197,7 +204,7 @@ export const ACCESS = lines(`
   roles remove watcher
   PUT /roles/orders {"grants":[{"actions":["read"],"streams":"order-*"}]}
   GET /roles
-  PUT /default-acl {"stream":"$settings","document":"{}"}
+  PUT /default-acl {"stream":"$all","document":"{}"}
   DELETE /default-acl
   PUT /users/bob {"password":"the-first-password","roles":["orders"]}
   POST /password {"name":"bob","currentPassword":"the-first-password","newPassword":"the-second-password"}

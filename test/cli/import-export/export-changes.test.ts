@@ -2,6 +2,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import type { StreamMetadata } from '../../../src/client/index.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { ASKED_MAX } from '../../../src/import-export/expired-events.ts';
@@ -37,6 +38,7 @@ it.each([
 
   const readAll = pipeline.readAll.bind(pipeline);
   let changes = 0;
+  pipeline.loadAll = () => Promise.resolve(null);
   pipeline.readAll = async function* (read, ...rest) {
     if (read.direction === 'forwards' && changes++ < times) {
       await client.append('later', [{ type: 't' }]);
@@ -54,6 +56,20 @@ it.each([
   expect(readFileSync(file, 'utf8')).toBe(readFileSync(whole, 'utf8'));
 });
 
+it.each([{}, { maxCount: 9 }])('drops erased custom metadata beside %j when it is resumed', async (rules) => {
+  const source = await serviceOfTest();
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const [client, file, whole] = [source.client(), join(path, 'file'), join(path, 'whole')];
+  await client.setStreamMetadata('s', { ...rules, custom: { name: 'Annabel' } });
+  await client.append('s', [{ type: 't' }]);
+  await graveyar(source, 'export', file);
+  await client.eraseEvents('s', 'all', { reason: 'asked' });
+  await graveyar(source, 'export', file, '--resume');
+  await graveyar(source, 'export', whole);
+  expect(readFileSync(file, 'utf8')).toBe(readFileSync(whole, 'utf8'));
+});
+
 /** A store with secrets in four streams, and the export of a user with this role. */
 async function exporter(role: string) {
   const source = await startSecured();
@@ -65,9 +81,12 @@ async function exporter(role: string) {
   for (const name of ['kept', 'deleted', 'tombstoned', 'erased']) {
     await admin.append(name, [{ type: 't', data: `secret-${name}` }]);
   }
-  const resume = async (...flags: string[]): Promise<string> => {
+  const attempt = (...flags: string[]) => {
     const args = ['export', file, '--resume', '--address', source.address, '--username', 'ann', ...flags];
-    const { code, stderr } = await runInProcess(args, [], { GRAVEYAR_PASSWORD: 'password1' });
+    return runInProcess(args, [], { GRAVEYAR_PASSWORD: 'password1' });
+  };
+  const resume = async (...flags: string[]): Promise<string> => {
+    const { code, stderr } = await attempt(...flags);
     expect(code, stderr).toBe(0);
     return stderr;
   };
@@ -76,7 +95,15 @@ async function exporter(role: string) {
     await admin.deleteStream('tombstoned', { tombstone: true });
     await admin.eraseEvents('erased', 'all', { reason: 'asked' });
   };
-  return { admin, path, file, resume, removeAll, secrets: () => readFileSync(file, 'utf8').match(/(?<=secret-)\w+/g) };
+  return {
+    admin,
+    path,
+    file,
+    attempt,
+    resume,
+    removeAll,
+    secrets: () => readFileSync(file, 'utf8').match(/(?<=secret-)\w+/g),
+  };
 }
 
 it.each([
@@ -111,7 +138,7 @@ it('names a stream that the user may no longer read, and applies its erasure whe
   await removeAll();
   await admin.append('kept', [{ type: 't' }]);
   expect(await resume('--partial')).toMatch(/may no longer read.*"erased"/);
-  await admin.setStreamMetadata('erased', {});
+  await admin.setStreamMetadata('erased', { acl: {} });
   await resume('--partial');
   expect(secrets()).toEqual(['kept']);
 });
@@ -121,13 +148,78 @@ it.each([
   ['--type t', '--type u', true],
   ['--type t', '--from 0', true],
   ['--from 0', '--type t', true],
-])('notices whether %s and %s are different filters', async (first, second, differ) => {
-  const { resume } = await exporter('admin');
+])('resumes %s with %s only if the filters are the same', async (first, second, differ) => {
+  const { attempt, resume, file } = await exporter('admin');
   await resume(...first.split(' '));
-  expect((await resume(...second.split(' '))).includes('other filters')).toBe(differ);
+  const before = readFileSync(file, 'utf8');
+  const { code, stderr } = await attempt(...second.split(' '));
+  expect([code, stderr.includes('other filters')]).toEqual([differ ? 2 : 0, differ]);
+  expect(readFileSync(file, 'utf8')).toBe(before);
 });
 
 const EVENT = { type: 't' };
+
+/** For each event of the file: the readers that the lines before it give its stream. */
+function readersIn(file: string): string[] {
+  const readers = new Map<string, unknown>();
+  const lines = readFileSync(file, 'utf8').trimEnd().split('\n');
+  return lines.flatMap((line) => {
+    const { stream, streamMetadata } = JSON.parse(line) as { stream: string; streamMetadata?: StreamMetadata };
+    if (streamMetadata !== undefined) readers.set(stream, streamMetadata.acl?.read);
+    return streamMetadata === undefined && stream.startsWith('x-')
+      ? `${stream} ${JSON.stringify(readers.get(stream))}`
+      : [];
+  });
+}
+
+it.each([
+  ['admin', []],
+  ['admin', ['--from', '1']],
+  ['nightly', ['--stream-prefix', 'x-']],
+  ['reader', ['--partial']],
+  ['reader', ['--type', 't']],
+])('writes the current ACL before the events, for the role %s with %j', async (role, flags) => {
+  const { admin, file, resume } = await exporter(role);
+  const restrict = (stream: string, ...read: string[]) => admin.setStreamMetadata(stream, { acl: { read } });
+  await restrict('x-early', 'ann');
+  for (const stream of ['x-early', 'x-late', 'x-open']) await admin.append(stream, [EVENT]);
+  await restrict('x-late', 'ann', 'bob');
+  await resume(...flags);
+  expect(readersIn(file)).toEqual(['x-early ["ann"]', 'x-late ["ann","bob"]', 'x-open undefined']);
+  const changes = [
+    () => admin.append('x-late', [EVENT]),
+    () => Promise.all([restrict('x-late', 'ann'), restrict('x-open', 'ann')]),
+    () => admin.setStreamMetadata('x-early', { acl: {}, truncateBefore: 1 }),
+  ];
+  for (const change of changes) {
+    await change();
+    await resume(...flags);
+    const resumed = readFileSync(file, 'utf8');
+    rmSync(file);
+    await resume(...flags);
+    expect(resumed).toBe(readFileSync(file, 'utf8'));
+  }
+  expect(readersIn(file)).toEqual(['x-late ["ann"]', 'x-open ["ann"]', 'x-late ["ann"]']);
+});
+
+it('closes a stream whose ACL the user may not read', async () => {
+  const { admin, file, resume } = await exporter('reader');
+  await admin.setStreamMetadata('x-1', { acl: { read: ['ann'], metadataRead: [] } });
+  await admin.append('x-1', [EVENT]);
+  expect(await resume('--partial')).toMatch(/only to administrators.*"x-1"/);
+  expect(readersIn(file)).toEqual(['x-1 []']);
+});
+
+it.each([ASKED_MAX, ASKED_MAX + 1])('carries the ACLs of a filtered export of %i streams', async (count) => {
+  const [source, target, file] = [await forkedService(), await serviceOfTest(), await newFile()];
+  const [client, acl, last] = [source.client(), { read: ['ann'], write: [] }, `x-${count - 1}`];
+  await Promise.all(Array.from({ length: count }, (_, n) => client.append(`x-${n}`, [EVENT])));
+  for (const stream of ['x-0', last, 'other']) await client.setStreamMetadata(stream, { maxCount: 1, acl });
+  await graveyar(source, 'export', file, '--stream-prefix', 'x-');
+  expect(readFileSync(file, 'utf8').match(/streamMetadata/g)).toHaveLength(2);
+  await graveyar(target, 'import', file);
+  expect((await target.client().streamMetadata(last)).metadata).toEqual({ acl });
+});
 
 async function newFile(): Promise<string> {
   const { path, remove } = await temporaryDirectory();

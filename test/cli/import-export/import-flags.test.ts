@@ -58,7 +58,7 @@ it.each([
   [/use --tag-column/, 'case,a\n7,x\n', `${TABLE} --column tags=a`],
   [/line 1: "stream"/, '{"case":""}', `${TABLE} --add-stream-prefix a-`],
   [/cannot import a link/, '{"stream":"s","type":"$>","dataText":"0@x"}', '--add-stream-prefix a-'],
-  [/no column "case".*--trim/, 'a, case\nx, 7\n', TABLE],
+  [/line 2: a value has spaces.*--trim/, 'stream, type\nx, t\n', '--ignore-other-columns'],
   [/not valid CSV.*--trim/, 'case,a\n7, "x"\n', TABLE],
   [/not valid CSV/, 'case,a\n7,"x" "y"\n', `${TABLE} --trim`],
 ])('says %s, and stores nothing', async (message, input, flags) => {

@@ -1,4 +1,5 @@
 // `graveyar import` keeps the order of its input whatever goes wrong, and changes no time silently.
+import { writeFileSync } from 'node:fs';
 import { PassThrough, Readable } from 'node:stream';
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -16,6 +17,7 @@ import { runInProcess } from '../../support/processes/in-process.ts';
 import { runs, TEST_SEED } from '../../support/runs.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 type Run = (append: Append) => Promise<readonly AppendResult[]>;
 
@@ -171,9 +173,60 @@ describe('the times', () => {
     expect(await days(target.client())).toEqual(['2020-01-01', '2020-01-11', '2020-01-11', '2020-01-11', '2020-02-01']);
     const [third] = await target.client().readAll({ from: 2 }).toArray();
     expect(Buffer.from(third?.metadata ?? []).toString()).toBe('{"originalCreatedAt":"2020-01-03T00:00:00.000Z"}');
-    expect((await importInto(target, dated('2190-01-01'), '--keep-times')).stdout).toMatch(
+    expect((await importInto(target, dated('2190-01-01'), '--keep-times', '--original-times')).stdout).toMatch(
       /line 1 .* in the future by this machine's clock/,
     );
+  });
+
+  describe.each(['JSON', 'CSV'])('in piped %s', (format) => {
+    const inputOf = (...times: string[]): string =>
+      format === 'CSV'
+        ? `stream,type,createdAt\n${times.map((time) => `s,t,${time}\n`).join('')}`
+        : `\n${fileOf(times.map((createdAt) => ({ createdAt })))}`;
+
+    it.each([
+      ['2020-01-01T11:00:00Z', 0],
+      ['2020-01-01T10:59:59.999999Z', 1],
+    ])('may go back from noon by at most an hour: %s', async (time, code) => {
+      const [target, input] = [await serviceOfTest(), inputOf('2020-01-01T12:00:00Z', time)];
+      expect(await importInto(target, input, '--keep-times', '--dry-run')).toMatchObject({ code });
+      const run = await importInto(target, input, '--keep-times');
+      expect([run.code, /line 3: .*more than an hour before that of line 2/.test(run.stderr)]).toEqual([
+        code,
+        code === 1,
+      ]);
+      expect(await days(target.client())).toHaveLength(code === 0 ? 2 : 0);
+    });
+
+    it.each([
+      [59, 0],
+      [70, 1],
+    ])('may be at most an hour in the future: %i minutes', async (minutes, code) => {
+      const input = inputOf(new Date(Date.now() + minutes * 60_000).toISOString());
+      const run = await importInto(await serviceOfTest(), input, '--keep-times');
+      expect([run.code, run.stderr.includes('more than an hour in the future')]).toEqual([code, code === 1]);
+    });
+  });
+
+  it('may go back in joined exports that repeat events', async () => {
+    const target = await serviceOfTest();
+    const lines = [0, 1, 0, 1, 2].map((n) => ({ id: eventId(n), revision: n, createdAt: `202${n}-01-01T00:00:00Z` }));
+    expect(await importInto(target, fileOf(lines), '--keep-times')).toMatchObject({ code: 0 });
+    expect(await days(target.client())).toEqual(['2020-01-01', '2021-01-01', '2022-01-01']);
+  });
+
+  it.each([
+    ['a time', 's,t,2000,2019-01-01T00:00:00Z', ['--keep-times']],
+    ['a revision', 's,t,7,2020-01-01T00:00:00Z', []],
+  ])('are checked with the revisions before a file is written: %s goes back', async (_, last, flags) => {
+    const { path, remove } = await temporaryDirectory();
+    onTestFinished(remove);
+    const target = await serviceOfTest();
+    const rows = upTo(2000).map((n) => `s,t,${Math.max(n, 1)},2020-01-01T00:00:00Z\n`);
+    writeFileSync(`${path}/file`, `stream,type,revision,createdAt\n${rows.join('')}${last}\n`);
+    const { code, stderr } = await runInProcess(['import', `${path}/file`, '--address', target.address, ...flags]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining('line 2002: ')]);
+    expect(await days(target.client())).toEqual([]);
   });
 
   it.each(['09:15:30-00:44:30', '10:44:30+00:44:30'])('may have an offset with seconds: %s', async (time) => {
@@ -193,7 +246,8 @@ describe('the times', () => {
       const results = await run({ ...append, streams: append.streams.slice(0, 1) });
       return run(transaction([part('other', [1])])).then(() => results);
     });
-    expect((await importInto(target, file, '--keep-times')).stderr).toMatch(/line 2: .*newest event/);
+    const { stderr } = await importInto(target, dated('2020-01-01', '2020-01-02'), '--keep-times');
+    expect(stderr).toMatch(/line 2: .*newest event/);
     expect(await target.client().readStream('s').toArray()).toHaveLength(1);
   });
 
@@ -249,9 +303,12 @@ describe('a table', () => {
 
   const DOUBLED = fileOf([{ data: 'a\nb' }, { data: 'a "b' }, {}]).replaceAll('\\', '\\\\');
   it.each<[RegExp, string | Buffer, ...string[]]>([
-    [/line 1: .*delete any title/, 'My events\nstream,type\ns,t'],
+    [/1 row above the header, from line 1/, 'My events\nstream,type\ns,t'],
+    [/line 2: no column "type"/, 'My events\nstream,kind\ns,t'],
+    [/line 1: no column "stream"/, 'a,t\nstream,type\nz,t'],
+    [/20 rows above the header/, `${'Title\n'.repeat(20)}stream,type\ns,t`],
+    [/line 1: no column "stream"/, `${'Title\n'.repeat(21)}stream,type\ns,t`],
     [/line 1: no field takes "payload"/, 'stream,type,payload\ns,t,1'],
-    [/line 1: "data " has spaces/, 'stream,type,data \ns,t,1', '--ignore-other-columns'],
     [/columns are ignored: "payload"/, 'stream,type,payload\ns,t,1', '--ignore-other-columns'],
     [/line 1: two columns are named "type"/, 'stream,type,type\ns,t,u'],
     [/line 4: the row has 1 column/, 'stream,type,dataText\r\ns,t,"a\r\nb"\r\n(1 row)'],
@@ -317,12 +374,12 @@ describe('a table', () => {
 
 it('says when a failed import has not set the ACLs of its streams', async () => {
   const lines = [
-    { stream: 's', streamMetadata: { acl: { read: [] } } },
+    { stream: 's', streamMetadata: { acl: { write: [] } } },
     { stream: 's', type: 't', createdAt: '2020-01-01T00:00:00Z' },
     {},
   ];
   const input = lines.map((line) => JSON.stringify(line)).join('\n');
-  expect((await importInto(await serviceOfTest(), input, '--keep-times')).stderr).toContain('may lack their ACLs');
+  expect((await importInto(await serviceOfTest(), input, '--keep-times')).stderr).toContain('may limit only reading');
   expect((await importInto(await serviceOfTest(), input)).stderr).not.toContain('ACLs');
 });
 

@@ -76,7 +76,7 @@ it('stores no content in an erased part, which only a sequence may have', async 
 });
 
 describe('an ACL', () => {
-  const NAMED = /before .* ACL.*"s"/;
+  const NAMED = /ACL of stream "s" must precede/;
   const METADATA = { maxCount: 1200, acl: { read: ['payroll'], write: [] } };
   const ACL = { id: eventId(1), streamMetadata: METADATA };
   const EVENTS = Array.from({ length: 1500 }, (_, data) => ({ type: 't', data, ...OLD }));
@@ -101,7 +101,7 @@ describe('an ACL', () => {
       });
     };
     const changes = async (): Promise<number | null> => (await admin.streamMetadata('s')).revision;
-    return { admin, seen, run, changes, audit: target.audit };
+    return { admin, seen, run, changes, audit: target.audit, address: target.address };
   }
 
   describe.each([[[]], [['--keep-times']]])('with %j', (flags) => {
@@ -109,6 +109,7 @@ describe('an ACL', () => {
       ['first', 'file', [ACL, ...EVENTS]],
       ['first', 'pipe', [ACL, ...EVENTS]],
       ['last', 'file', [...EVENTS, ACL]],
+      ['last', 'pipe', [...EVENTS, ACL]],
       ['last, without an id,', 'file', [...EVENTS, { streamMetadata: METADATA }]],
       ['after another', 'file', [{ streamMetadata: { acl: { read: ['bob'] } } }, ...EVENTS, ACL]],
     ] as const)('that comes %s in a %s hides all events', async (_, source, lines) => {
@@ -136,21 +137,72 @@ describe('an ACL', () => {
     expect(seen).toEqual([0, 0, 0, 0, 0, 0]);
   });
 
-  it('that comes late in a pipe is named', async () => {
-    const { run } = await scene();
-    for (const flags of [['--dry-run'], []]) {
-      const { code, stderr } = await run('pipe', [...EVENTS, ACL], ...flags);
-      expect([code, stderr]).toEqual([0, expect.stringMatching(NAMED)]);
-    }
+  it('is set at its line with --unbuffered', async () => {
+    const { seen, run } = await scene();
+    expect(await run('pipe', [ACL, ...EVENTS], '--unbuffered')).toMatchObject({ code: 0 });
+    expect(seen).toEqual([0, 0]);
+  });
+
+  it('that is invalid, or may be in a damaged part, stops the import before the events', async () => {
+    const { admin, seen, run, address } = await scene();
+    const { code, stderr } = await run('file', [...EVENTS, { streamMetadata: { acl: { raed: [] } } }]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining('line 1501: ')]);
+    const cut = Buffer.from(JSON.stringify(EVENTS.map((one) => ({ stream: 's', ...one }))).slice(0, -1));
+    const args = ['import', '-', '--address', address, '--username', 'ann'];
+    expect((await runInProcess(args, [cut], { GRAVEYAR_PASSWORD: PASSWORD })).stderr).toContain('ends early');
+    expect([seen, await admin.readAll().toArray()]).toEqual([[], []]);
+  });
+
+  it.each([
+    [{ maxCount: 5 }, false],
+    [{ acl: {} }, false],
+    [{ acl: { write: [] } }, false],
+    [{ acl: { read: ['ann', 'bob'] } }, false],
+    [{ acl: { read: ['$all'] } }, false],
+    [{ acl: { read: ['ann'] } }, true],
+    [{ acl: { read: ['ann', 'payroll'], delete: [] } }, true],
+  ])('of the store is replaced by %j without the flag: %s', async (streamMetadata, isNarrower) => {
+    const { admin, seen, run } = await scene();
+    const present = { acl: { read: ['ann', 'payroll'] } };
+    await admin.setStreamMetadata('s', present);
+    const lines = [{ type: 't' }, { streamMetadata }];
+    const code = isNarrower ? 0 : 9;
+    expect((await run('file', lines, '--dry-run')).stdout.includes('--allow-wider-acls')).toBe(!isNarrower);
+    expect(await run('file', lines)).toMatchObject({ code });
+    expect((await admin.streamMetadata('s')).metadata).toEqual(isNarrower ? streamMetadata : present);
+    expect(seen).not.toContain(1);
+    expect(await run('file', lines, '--allow-wider-acls')).toMatchObject({ code: 0 });
+    expect({ acl: {}, ...(await admin.streamMetadata('s')).metadata }).toEqual({ acl: {}, ...streamMetadata });
+  });
+
+  it('alone in its line narrows the present one, and leaves the other metadata', async () => {
+    const { admin, run } = await scene();
+    await admin.setStreamMetadata('s', { maxCount: 5, acl: { read: ['ann', 'eve'], delete: [] } });
+    const lines = [{ streamMetadata: { acl: { read: ['ann', 'bob'], write: [] } }, onlyAcl: true }, { type: 't' }];
+    expect(await run('file', lines)).toMatchObject({ code: 0 });
+    const acl = { read: ['ann'], write: [], delete: [] };
+    expect((await admin.streamMetadata('s')).metadata).toEqual({ maxCount: 5, acl });
+    expect(await run('file', lines, '--verify')).toMatchObject({ code: 0 });
+    await admin.setStreamMetadata('s', { acl: { ...acl, read: ['ann', 'eve'] } });
+    expect((await run('file', lines, '--verify')).stdout).toContain('its metadata differs');
+  });
+
+  it('that the user may not read is not replaced', async () => {
+    const { admin, seen, run } = await scene();
+    await admin.setStreamMetadata('s', { acl: { read: [] } });
+    for (const line of [ACL, { streamMetadata: { maxCount: 5 } }])
+      expect(await run('file', [line, { type: 't' }])).toMatchObject({ code: 12 });
+    expect((await admin.streamMetadata('s')).metadata).toEqual({ acl: { read: [] } });
+    expect(seen).not.toContain(1);
   });
 
   it('joins the present metadata until the events are stored', async () => {
     const { admin, seen, run } = await scene();
-    const present = { maxAgeSeconds: 1000, acl: { delete: [] }, custom: { colour: 'red' } };
+    const present = { maxAgeSeconds: 1000, acl: { write: ['ann'] }, custom: { colour: 'red' } };
     await admin.setStreamMetadata('s', present);
     expect(await run('file', [...EVENTS, {}, ACL])).toMatchObject({ code: 1 });
     expect(seen).toEqual([0, 0]);
-    const acl = { delete: [], read: ['payroll'] };
+    const acl = { write: ['ann'], read: ['payroll'] };
     expect((await admin.streamMetadata('s')).metadata).toEqual({ ...present, acl });
     expect(await run('file', [...EVENTS, ACL])).toMatchObject({ code: 0 });
     expect((await admin.streamMetadata('s')).metadata).toEqual(METADATA);
@@ -159,19 +211,21 @@ describe('an ACL', () => {
   it('that the user may not set stops the import before the events', async () => {
     const { admin, seen, run } = await scene();
     await admin.setStreamMetadata('s', { acl: { metadataWrite: [] } });
-    expect((await run('file', [...EVENTS, ACL], '--dry-run')).stdout).toMatch(/line 1: .*"metadata"/);
-    expect(await run('file', [...EVENTS, ACL])).toMatchObject({ code: 12 });
+    const lines = [...EVENTS, { streamMetadata: { acl: { read: [], metadataWrite: [] } } }];
+    expect((await run('file', lines, '--dry-run')).stdout).toMatch(/line 1: .*"metadata"/);
+    expect(await run('file', lines)).toMatchObject({ code: 12 });
     expect(seen).toEqual([]);
   });
 
-  it('is named if its audit entry would prevent --keep-times', async () => {
+  it('stops the import if its audit entry would prevent --keep-times', async () => {
     const { admin, run, audit } = await scene({ awaitsImport: false });
     const lines = [ACL, { type: 't', createdAt: await timeAfter(admin) }];
     const entries = audit.length;
-    expect((await run('file', lines, '--keep-times', '--dry-run')).stderr).toMatch(NAMED);
+    expect((await run('file', lines, '--keep-times', '--dry-run')).stdout).toMatch(NAMED);
     expect(audit).toHaveLength(entries);
     const { code, stderr } = await run('file', lines, '--keep-times');
-    expect([code, stderr]).toEqual([0, expect.stringMatching(NAMED)]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(NAMED)]);
+    expect(await admin.readAll().toArray()).toEqual([]);
   });
 
   it('leaves the snapshots of its stream to the last step, so that the times are kept', async () => {
@@ -184,7 +238,7 @@ describe('an ACL', () => {
   it.each([
     [{ maxCount: 5 }, false],
     [{ maxAgeSeconds: 1000 }, true],
-  ])('with --keep-times and the present metadata %j is named: %s', async (present, isNamed) => {
+  ])('with --keep-times and the present metadata %j stops the import: %s', async (present, isNamed) => {
     const target = await serviceOfTest();
     const client = target.client();
     await client.setStreamMetadata('s', present);
@@ -192,8 +246,8 @@ describe('an ACL', () => {
     expect(refusal).toEqual(isNamed ? expect.objectContaining({ field: 'backdated_metadata' }) : 1);
     const input = textOf([ACL, { type: 't', createdAt: await timeAfter(client) }]);
     for (const flags of [['--dry-run'], []]) {
-      const { code, stderr } = await importInto(target, input, '--keep-times', ...flags);
-      expect([code, NAMED.test(stderr)], stderr).toEqual([0, isNamed]);
+      const { code, stdout, stderr } = await importInto(target, input, '--keep-times', ...flags);
+      expect([code, NAMED.test(stdout + stderr)], stderr).toEqual([Number(isNamed), isNamed]);
     }
   });
 });

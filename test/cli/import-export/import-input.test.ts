@@ -47,8 +47,8 @@ describe('the input of an import', () => {
     ['a ZIP archive', 'PK\x03\x04', 0],
     ['gzip data is incomplete', gzipSync(LINE).subarray(0, 30), 0],
     ['not valid UTF-16', utf16(LINE).subarray(0, 9), 0],
-    ['element 2: the input ends early', `[${LINE},`, 1],
-    ['element 2: not a JSON object', `[${LINE},7]`, 1],
+    ['element 2: the input ends early', `[${LINE},`, 0],
+    ['element 2: not a JSON object', `[${LINE},7]`, 0],
     ['element 2: "type" is missing', `[${LINE},{"stream":"s"},${LINE}]`, 1],
   ])('is refused with "%s"', async (message, input, imported) => {
     const { run, texts } = await store();

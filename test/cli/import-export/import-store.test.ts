@@ -64,6 +64,19 @@ describe('an import from KurrentDB', () => {
     },
   );
 
+  it.each([
+    [3_600_000_000, [], 0],
+    [3_600_000_001, [], 1],
+    [3_600_000_001, ['--original-times'], 0],
+  ])('moves a time by %i µs with %j, and exits with %i', async (micros, flags, code) => {
+    const { source, run } = await moving();
+    for (const createdAt of [1e15, 1e15 - micros]) source.append('s', { createdAt });
+    for (const mode of [['--dry-run'], []]) {
+      const { stdout, stderr, ...result } = await run(...flags, ...mode);
+      expect([result.code, (stdout + stderr).includes('more than an hour')]).toEqual([code, code === 1]);
+    }
+  });
+
   it('stores odd events as nearly as it can, and a dry run names the same changes', async () => {
     const { source, client, move, run, revisions } = await moving();
     for (const id of [900, 900, 901, 900]) source.append('twice', { id: eventId(id), createdAt: 1e15 });

@@ -16,8 +16,8 @@ const events = (words: string, more: Line = {}): Line[] =>
   words
     .split(' ')
     .map((word) => ({ stream: word[0], id: eventId(Number(word.slice(1))), type: 't', data: word, ...more }));
-const onDays = (days: readonly number[]): Line[] =>
-  days.flatMap((day, n) => events(`a${n}`, { createdAt: `2020-01-0${day}T00:00:00Z` }));
+const inMinutes = (minutes: readonly number[]): Line[] =>
+  minutes.flatMap((minute, n) => events(`a${n}`, { createdAt: `2020-01-01T00:0${minute}:00Z` }));
 
 /** Returns the exit code, and the counts that are not 0. */
 function summaryOf({ code, stdout }: { code: number; stdout: string }): object {
@@ -106,10 +106,10 @@ describe.each([
   });
 
   it('counts the events of a stream that has expired as a whole', async () => {
-    const target = await storeWith(onDays([1, 2]), '--keep-times');
+    const target = await storeWith(inMinutes([1, 2]), '--keep-times');
     await target.client().setStreamMetadata('a', { maxAgeSeconds: 60 });
-    expect(await verify(target, onDays([1, 2]), '--keep-times')).toEqual({ code: 0, expired: 2 });
-    expect(await verify(target, onDays([1, 2, 3]), '--keep-times')).toEqual({ code: 1, expired: 2, missing: 1 });
+    expect(await verify(target, inMinutes([1, 2]), '--keep-times')).toEqual({ code: 0, expired: 2 });
+    expect(await verify(target, inMinutes([1, 2, 3]), '--keep-times')).toEqual({ code: 1, expired: 2, missing: 1 });
   });
 
   it('takes no truncated or unknown event for expired, whatever the limits', async () => {
@@ -127,18 +127,18 @@ describe.each([
   });
 
   it('accepts a time that was raised beyond all times that the file still has', async () => {
-    const file = onDays([1, 3, 2]).map((line, n) => (n === 1 ? { ...line, stream: 'gone' } : line));
+    const file = inMinutes([1, 3, 2]).map((line, n) => (n === 1 ? { ...line, stream: 'gone' } : line));
     const target = await storeWith(file, '--keep-times');
     await target.client().deleteStream('gone');
     expect(await verify(target, file.toSpliced(1, 1), '--keep-times')).toEqual({ code: 0, equal: 2, retimed: 1 });
   });
 
   it('excuses the time of a first line only if the event before has that time', async () => {
-    const target = await storeWith(onDays([1, 3, 2, 5]), '--keep-times');
+    const target = await storeWith(inMinutes([1, 3, 2, 5]), '--keep-times');
     const flags = ['--keep-times', '--json', '--verify'];
     const changedIn = async (lines: Line[]) => summaryOf(await importInto(target, textOf(lines), ...flags));
-    expect(await changedIn(onDays([1, 3, 2, 5]).slice(2))).not.toHaveProperty('changed');
-    expect(await changedIn(onDays([1, 2, 2, 5]).slice(1))).toMatchObject({ changed: 1 });
+    expect(await changedIn(inMinutes([1, 3, 2, 5]).slice(2))).not.toHaveProperty('changed');
+    expect(await changedIn(inMinutes([1, 2, 2, 5]).slice(1))).toMatchObject({ changed: 1 });
   });
 
   it('misses the events that were deleted or truncated', async () => {
@@ -151,11 +151,11 @@ describe.each([
   });
 
   it('tells times that the import had to raise from wrong times', async () => {
-    const file = onDays([1, 4, 2, 3, 5, 6]);
+    const file = inMinutes([1, 4, 2, 3, 5, 6]);
     const target = await storeWith(file, '--keep-times');
     expect(await verify(target, file, '--keep-times')).toEqual({ code: 0, equal: 6, retimed: 2 });
-    for (const day of [4, 6])
-      expect(await verify(target, onDays([1, 4, 2, 3, day, 6]), '--keep-times')).toEqual({
+    for (const minute of [4, 6])
+      expect(await verify(target, inMinutes([1, 4, 2, 3, minute, 6]), '--keep-times')).toEqual({
         code: 1,
         equal: 5,
         retimed: 2,
@@ -165,14 +165,14 @@ describe.each([
   });
 
   it('accepts a time that was raised by an event which the source has deleted since', async () => {
-    const file = onDays([1, 3, 2, 4]).map((line, n) => (n === 1 ? { ...line, stream: 'gone' } : line));
+    const file = inMinutes([1, 3, 2, 4]).map((line, n) => (n === 1 ? { ...line, stream: 'gone' } : line));
     const target = await storeWith(file, '--keep-times');
     await target.client().deleteStream('gone');
     expect(await verify(target, file.toSpliced(1, 1), '--keep-times')).toEqual({ code: 0, equal: 3, retimed: 1 });
   });
 
   it('compares the original times, and accepts a time in the future', async () => {
-    const file = events('a1', { createdAt: '2200-01-01T00:00:00Z' });
+    const file = events('a1', { createdAt: new Date(Date.now() + 1_800_000).toISOString() });
     const flags = ['--keep-times', '--original-times'];
     expect(await verify(await storeWith(file, ...flags), file, ...flags)).toEqual({ code: 0, equal: 1, retimed: 1 });
     expect(await verify(await storeWith(file, '--keep-times'), file, ...flags)).toEqual({ code: 1, changed: 1 });

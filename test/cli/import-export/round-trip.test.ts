@@ -62,7 +62,7 @@ function refusal(error: unknown): string {
 }
 
 function play(client: GraveyarClient, step: Step): Promise<unknown> {
-  if (step.kind === 'set') return client.setStreamMetadata(step.stream, step.metadata);
+  if (step.kind === 'set') return client.setStreamMetadata(step.stream, { acl: {}, ...step.metadata });
   if (step.kind === 'erase') return client.eraseEvents(step.stream, [step.revision], { reason: 'asked' });
   if (step.kind !== 'append') return client.deleteStream(step.stream, { tombstone: step.kind === 'tombstone' });
   const events = Array.from({ length: step.count }, () => ({ type: 't', data: [randomUUID()], tags: ['tag'] }));

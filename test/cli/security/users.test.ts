@@ -61,12 +61,11 @@ describe('a server that requires authentication', () => {
     const set = await graveyar(
       'roles',
       'set-default-acl',
-      '{"$userStreamAcl":{"$r":"$all","$w":["sales","ann"],"$d":[]}}',
+      '{"$userStreamAcl":{"$r":"$all","$w":["sales","ann"],"$d":[],"$mr":[],"$mw":[]}}',
     );
     expect(set.stdout).toContain('every user may read the streams that do not begin with $');
     expect(set.stdout).toContain('sales, ann may append to the streams that do not');
     expect(set.stdout).toContain('only administrators may delete the streams that do not');
-    expect(set.stderr.match(/\$\w+(?=, so every user may)/g)).toEqual(['$mr', '$mw']);
     const ofView = await graveyar('roles', 'set-default-acl', '--view', '$all', '{"$acl":{"$r":"projector"}}');
     expect(ofView.stdout).toContain('projector may read the view $all');
     expect(ofView.stderr).toBe('');

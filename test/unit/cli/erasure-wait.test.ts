@@ -31,3 +31,20 @@ it('shows the slowest member, and waits for an hour', async () => {
   expect(shown).toContain('] 10.0 MiB rewritten on b; erased on 0 of 2 members\n');
   expect(shown).toContain('[###############.........] 30.0 MiB rewritten, 50 %, about 30 minutes left on b;');
 });
+
+it('goes on while a projection is swept, although the members are done', async () => {
+  const clock = new ManualClock();
+  let questions = 0;
+  const erasure = (): Promise<ErasureProgress> => {
+    const sweeping = (questions += 1) < 3 ? ['names'] : [];
+    return Promise.resolve({ done: true, members: [], projectionsToReset: sweeping, sweepingProjections: sweeping });
+  };
+  const terminal = { clock, stdout: new PassThrough(), stderr: { write: () => true } };
+  const waiting = followErasure({ cluster: { erasure } } as never, 1, { wait: true }, terminal as never);
+  for (let second = 0; second < 5; second += 1) {
+    await yieldToEventLoop();
+    clock.advance(1000);
+  }
+  await waiting;
+  expect(questions).toBe(3);
+});

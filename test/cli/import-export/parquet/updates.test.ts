@@ -151,7 +151,7 @@ it('applies erasures for a user with few rights, and fails when the user could m
   duringExport('mkdir', () => admin.setStreamMetadata('own-3', { acl: { read: [] } }));
   expect(await run(['--partial'], 12)).toContain('may not read the stream "own-3"');
   await admin.eraseEvents('own-1', [1], WHY);
-  duringExport('rename', () => admin.setStreamMetadata('own-3', {}));
+  duringExport('rename', () => admin.setStreamMetadata('own-3', { acl: {} }));
   await run(['--partial']);
   await admin.setStreamMetadata('own-3', { maxCount: 1 });
   expect(await run(['--partial'])).toContain('1 event erased');

@@ -41,7 +41,7 @@ export const ADMIN_TASKS: Tasks = {
 
   'replays and discards the parked events of a consumer group': async (visitor) => {
     const { client } = visitor.site;
-    await client.groups.create('mail/er', { stream: 'mails' });
+    await client.groups.create('mail/er', { stream: 'mails', settings: { parkedPolicy: 'continue' } });
     await client.append('mails', [{ type: 'sent' }, { type: 'sent' }, { type: 'sent' }]);
     await visitor.follow('Consumer groups');
     await visitor.seesColumn('Lag', [3]);

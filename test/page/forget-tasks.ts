@@ -33,6 +33,28 @@ async function hold({ page }: Visitor, which: 'later' | 'any'): Promise<() => vo
 }
 
 export const FORGET_TASKS: Tasks = {
+  'erases only the named fields, after showing which events have them': async (visitor) => {
+    const { client } = visitor.site;
+    const event = { type: 'billed', data: { name: PERSON, cents: 100 }, tags: ['payer:7'] };
+    await client.append('bill-7', [event]);
+    await visitor.open('forget');
+    await visitor.fill({ Tag: 'payer:7', 'Erase only these fields': 'name', Reason: 'request 16' });
+    await visitor.press('Dry run');
+    await visitor.sees('such as data.address.street');
+    await visitor.fill({ 'Erase only these fields': 'data.name', 'Also erase these optional fields': 'data.phone' });
+    await visitor.press('Dry run');
+    await visitor.sees('billed: 1 event; data.name in 1, data.phone in 0');
+    expect(await visitor.runCommand()).toContain('would erase data.name, data.phone, where present, of 1 event');
+    await visitor.inspect();
+    await confirm(visitor, 1);
+    await visitor.sees('Erased 1 event.');
+    const stored = await client.readStream('bill-7').toArray();
+    expect(stored.map((one) => one.json())).toEqual([{ name: null, cents: 100 }]);
+    await visitor.sees('The selected content is gone');
+    // The tag stays, so a reminder would appear in the other tasks.
+    await visitor.open('forget');
+    await visitor.press('Dismiss');
+  },
   'forgets the person of the dry run, leaves no trace of the value, and lists what remains': async (visitor) => {
     const { page, site } = visitor;
     const { client } = site;
@@ -79,7 +101,7 @@ export const FORGET_TASKS: Tasks = {
     await confirm(visitor, 2);
     await visitor.sees('Erased 2 events.');
     for (const stream of streams) expect(await erasedIn(visitor, stream)).toEqual([true, false]);
-    await visitor.sees('The selected content is gone from the disks of all members');
+    await visitor.sees('The events are erased, but the store may still have their data');
     await visitor.sees('leaves 2 of 4 events in the same streams');
     await visitor.inspect();
     expect([urls.join(), await page.evaluate(STORED), await page.content()].join()).not.toContain(PERSON);
@@ -95,6 +117,7 @@ export const FORGET_TASKS: Tasks = {
     await visitor.sees('stays in a stream id');
     await client.serverProjections.reset(projection);
     await task.waitFor({ state: 'detached' });
+    await visitor.sees('The selected content is gone from the disks of all members');
     await page.goBack();
     expect(await page.getByLabel('Tag', { exact: true }).inputValue()).toBe('');
     await expect

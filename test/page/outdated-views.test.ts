@@ -84,7 +84,7 @@ it('shows a consumer group that was missing at first', async () => {
 
 it('names the server projections that an erasure does not reach', async () => {
   await site.client.append('person-1', [{ type: 'named' }]);
-  const json = { done: true, members: [], projectionsToReset: ['names'], deletedProjections: ['old'] };
+  const json = { done: true, members: [], kept: ['ids'], projectionsToReset: ['names'], deletedProjections: ['old'] };
   await visitor.page.route('**/api/v1/erasures/*', (route) => route.fulfill({ json }));
   await visitor.open('stream', { name: 'person-1' });
   await visitor.sees('named');

@@ -38,7 +38,9 @@ export const TENANT_TASKS: Tasks = {
     const setDefault = (stream: string, acl: object): Promise<void> =>
       client.access.setDefaultAcl(stream, JSON.stringify(acl));
     onTestFinished(() => client.access.removeDefaultAcl());
-    await setDefault('$settings', { $userStreamAcl: { $w: ['porter-role', 'rival'], $d: 'rival', $mw: 'rival' } });
+    await setDefault('$settings', {
+      $userStreamAcl: { $r: '$all', $w: ['porter-role', 'rival'], $d: 'rival', $mr: '$all', $mw: 'rival' },
+    });
     await setDefault('$ce-rival', { $acl: { $r: 'rival' } });
     await client.append('door-1', [{ type: 'unlocked' }, ...Array.from({ length: 50 }, () => ({ type: 'passed' }))]);
     const visitor = await admin.tenant('porter', [{ actions: ['metadata'], streams: 'lodge' }]);

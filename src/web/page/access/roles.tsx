@@ -2,9 +2,9 @@
  * The roles and their grants, which are written as in the CLI.
  */
 import type { VNode } from 'preact';
-import { ACTIONS, ALL_STREAMS } from '../../../security/role.ts';
+import { parseGrant, printGrant } from '../../../security/grant-text.ts';
+import { ACTIONS } from '../../../security/role.ts';
 import { send } from '../core/api.ts';
-import { parseList } from '../core/format.ts';
 import type { RoleJson } from '../core/shapes.ts';
 import { CommandButton } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
@@ -75,8 +75,9 @@ function EditRole({ role, roles }: { role?: RoleJson; roles: readonly RoleJson[]
       .split(/\r?\n/)
       .filter((line) => line.trim() !== '');
     const grants = lines.map((line) => {
-      const [, actions = line, streams = ALL_STREAMS] = /^(.*?) on (.+)$/s.exec(line) ?? [];
-      return { actions: parseList(actions), streams };
+      const grant = parseGrant(line);
+      if (typeof grant === 'string') throw new Error(grant);
+      return grant;
     });
     await send('PUT', 'roles/-', { name }, { grants });
     return `Saved the role ${name}`;
@@ -103,5 +104,5 @@ function EditRole({ role, roles }: { role?: RoleJson; roles: readonly RoleJson[]
 }
 
 function grantLines({ grants }: RoleJson): string[] {
-  return grants.map(({ actions, streams }) => `${actions.join(', ')} on ${streams}`);
+  return grants.map(printGrant);
 }

@@ -17,7 +17,7 @@ import { EVERYBODY, USER_STREAMS } from '../../../security/default-acl.ts';
 import type { DefaultAcl } from '../../../security/default-acl.ts';
 import { ADMINISTRATOR } from '../../../security/role.ts';
 import type { ClusterAction, GroupAction, ProjectionAction } from '../../../security/role.ts';
-import type { Group, Me, MetadataJson } from './shapes.ts';
+import type { FilterJson, Group, Me, MetadataJson } from './shapes.ts';
 
 const NO_LISTS = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
 
@@ -62,12 +62,17 @@ export function sessionOf(me: Me): Session {
     },
     mayChangeProjection: (name) => mayUseProjection(rights, 'projection-admin', name),
     mayChange: ({ source: { streamId, all } }, action = 'group-admin') => {
-      const prefix = all?.filter?.streamPrefix;
+      const prefix = conditionsOf(all?.filter).streamPrefix;
       const filter = prefix === undefined ? null : ({ kind: 'stream-prefix', prefix } as const);
       const whole = { kind: 'all', filter, includeSystem: all?.includeSystem ?? false } as const;
       return mayTouchSource(rights, action, streamId === undefined ? whole : { kind: 'stream', streamId });
     },
   };
+}
+
+/** Returns what the filter of a consumer group tests. Several conditions arrive as a search. */
+export function conditionsOf(filter: FilterJson | undefined): FilterJson {
+  return Object.assign({}, filter, ...(filter?.search?.conditions ?? [])) as FilterJson;
 }
 
 /** Returns a default ACL that admits everybody to these lists, and nobody to the others. */

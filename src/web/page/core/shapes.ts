@@ -1,6 +1,7 @@
 /**
  * The parts of the HTTP API's answers that the page uses. `proto/graveyar/v1` describes the fields.
  */
+import type { ErasedFields } from '../../../domain/removal/erased-fields.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { SearchFindings } from '../../../domain/query/search-findings.ts';
 import type { StreamAcl } from '../../../domain/removal/metadata-document.ts';
@@ -37,6 +38,7 @@ export interface StoredEvent {
   readonly position: number;
   readonly createdAt: string;
   readonly erased: boolean;
+  readonly erasedFields?: ErasedFields;
   readonly dataText?: string;
   readonly dataBase64?: string;
   readonly dataBytes?: number;
@@ -136,6 +138,7 @@ export interface FilterJson {
   readonly streamRegex?: string;
   readonly typeRegex?: string;
   readonly query?: { readonly items: readonly { readonly types: string[]; readonly tags: string[] }[] };
+  readonly search?: { readonly conditions: readonly FilterJson[] };
 }
 
 export interface Group {

@@ -6,6 +6,8 @@ import type { VNode } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { derivedData, OTHER_STREAMS, projectionLabel } from '../../../domain/removal/erasure-advice.ts';
 import type { DerivedData, NamedProjections } from '../../../domain/removal/erasure-advice.ts';
+import { remaindersIn } from '../../../domain/removal/erasure-remainders.ts';
+import type { Remainder } from '../../../domain/removal/erasure-remainders.ts';
 import { describeWork } from '../../../domain/removal/erasure-work.ts';
 import type { ErasureWork } from '../../../domain/removal/erasure-work.ts';
 import { get } from '../core/api.ts';
@@ -26,6 +28,8 @@ const CLAIMS = {
 /** The status of an erasure. */
 export interface Erasure extends NamedProjections {
   readonly done: boolean;
+  readonly remainders?: readonly Remainder[];
+  readonly kept?: readonly string[];
   readonly caveat?: string;
   readonly pendingProjections?: readonly string[];
   readonly members: readonly {
@@ -65,6 +69,7 @@ export function ErasureProgress({ position, scope = 'whole', onDone }: ProgressP
             <li>Renew or wipe exports, copies of the store, and backups other than the continuous archive.</li>
             <li>Erase snapshot streams that were deleted, and wipe the disks of removed members.</li>
           </ul>
+          {erasure.kept && <p class="note">The store keeps {erasure.kept.join('; ')}.</p>}
         </>
       )}
     </Await>
@@ -89,12 +94,25 @@ function Derived({ text, step }: DerivedData): VNode {
 
 /** Returns whether a projection, an archive or a database may keep something of a done erasure. */
 export function mayKeepCopies(erasure: Erasure): boolean {
-  return [erasure.caveat, erasure.archive?.caveat].some(Boolean) || derivedData(erasure, 0).length > 0;
+  const isLeft = remaindersIn(erasure).length + derivedData(erasure, 0).length > 0;
+  return isLeft || [erasure.caveat, erasure.archive?.caveat].some(Boolean);
 }
 
 function Disks({ erasure, position, scope = 'whole' }: ProgressProps & { erasure: Erasure }): VNode {
-  const { members, archive, caveat, pendingProjections = [] } = erasure;
-  if (erasure.done) {
+  const { members, archive, caveat, pendingProjections = [], sweepingProjections = [] } = erasure;
+  const remainders = remaindersIn(erasure);
+  if (remainders.some(({ name }) => erasure.done || name === '')) {
+    return (
+      <Notice tone="warning" title="The events are erased, but the store may still have their data">
+        {remainders.map(({ text }) => (
+          <p>
+            <Text of={`${text}.`} />
+          </p>
+        ))}
+      </Notice>
+    );
+  }
+  if (erasure.done && sweepingProjections.length === 0) {
     const place = caveat ? 'the database' : 'the disks of all members';
     const caveats = [caveat && `But ${caveat}.`, archive?.caveat && `The archive may keep it: ${archive.caveat}`];
     const kept = caveats.filter(Boolean).join(' ');
@@ -109,7 +127,7 @@ function Disks({ erasure, position, scope = 'whole' }: ProgressProps & { erasure
     if (work !== undefined) return `${name} (${describeWork(work, size)})`;
     return done ? [] : [active ? name : `${name} (does not answer)`];
   });
-  busy.push(...pendingProjections.map((name) => projectionLabel(name)));
+  busy.push(...[...pendingProjections, ...sweepingProjections].map((name) => projectionLabel(name)));
   if (archive?.done === false) busy.push(archive.error === '' ? 'the archive' : `the archive (${archive.error})`);
   return (
     <Notice

@@ -10,6 +10,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { APPENDED_MEANWHILE, describeMatches, LOST_ANSWER, NO_MATCH } from '../../../domain/removal/erasure-advice.ts';
 import { selectsNothing } from '../../../domain/removal/erasure-sum.ts';
+import { describeTypeFields } from '../../../domain/removal/type-fields.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { randomId } from '../core/api.ts';
 import { useSession } from '../core/rights.ts';
@@ -24,6 +25,7 @@ import { Facts, Text } from '../parts/text.tsx';
 import { Reason, STAYS } from '../streams/removal.tsx';
 import { nowMillis } from '../time.ts';
 import { ErasureProgress } from './erasure-progress.tsx';
+import { fieldFlags, FieldNames, fieldsAndReason } from './field-names.tsx';
 import { Outcome } from './outcome.tsx';
 import { PastErasures } from './past-erasures.tsx';
 import { Limits, saveRequest } from './requests.tsx';
@@ -36,6 +38,8 @@ const STREAMS_SHOWN = 20;
 
 interface DryRun extends Selection {
   readonly found: Matches;
+  /** The names of the fields to erase. Without any, the events lose all their content. */
+  readonly only: readonly string[];
   /** What the browser may keep. */
   readonly kept: { readonly reason: string; readonly requester: string };
 }
@@ -72,14 +76,16 @@ function SelectionForm(): VNode {
   const submit = async (values: Values): Promise<void> => {
     const selection = selectionOf(values);
     // The dry run gets the reason too, so that it can warn if the reason contains the value.
-    const request = { ...selection.request, reason: values('reason'), requestedBy: user };
+    const request = { ...selection.request, ...fieldsAndReason(values), requestedBy: user };
     const value = values('value')
       .replace(/^[^:]*:(?=.)/, '')
       .trim()
       .toLowerCase();
     const unlessNamed = (text: string): string => (text.toLowerCase().includes(value) ? '' : text);
-    const kept = { reason: unlessNamed(request.reason), requester: unlessNamed(user) };
-    setDryRun({ ...selection, request, kept, found: await run(request) });
+    const kept = { reason: unlessNamed(values('reason')), requester: unlessNamed(user) };
+    const named = fieldFlags(values) ?? {};
+    const shown = { flags: { ...selection.flags, ...named }, only: Object.values<string[]>(named).flat() };
+    setDryRun({ ...selection, ...shown, request, kept, found: await run(request) });
   };
   const scanBox = card.current?.querySelector<HTMLInputElement>('[name=scan]:not(:checked)');
   const scan = (): void => {
@@ -102,6 +108,7 @@ function SelectionForm(): VNode {
             <>
               <p>First stop the writes for this person or tenant. The dry run shows what would be erased.</p>
               <SelectionFields values={values} />
+              <FieldNames />
               <Reason />
               {progress}
             </>
@@ -144,6 +151,7 @@ function Confirmation({
   text,
   flags,
   found,
+  only,
   kept,
   children,
 }: DryRun & { children: ComponentChildren }): VNode {
@@ -187,11 +195,15 @@ function Confirmation({
     ['Found', <strong>{(length === STREAMS_MAX ? 'At least ' : '') + describeMatches(found)}</strong>],
   ];
   if (length > 0) facts.push(['Streams', <StreamIds of={found.streamIds} />]);
+  for (const one of found.types ?? []) facts.push(['Type', <Text of={describeTypeFields(one)} />]);
   return (
     <Form danger submit={submit} button="Erase for good" beside={beside}>
       <Facts as="list" of={facts} />
       <Limits of={found.warnings} />
-      <p>You lose the data, metadata and tags of all events that match when you confirm. {STAYS}</p>
+      <p>
+        You lose <Text of={only.join(', ') || 'the data, metadata and tags'} /> of all events that match when you
+        confirm. {STAYS}
+      </p>
       <Field label={`Type “${phrase}” to confirm`} name="phrase" required />
       {progress}
     </Form>

@@ -5,7 +5,10 @@
  * Invariant: it shows no stream id, because an id may name the person.
  */
 import type { VNode } from 'preact';
-import { ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
+import { isParkedStream } from '../../../domain/consumer-group.ts';
+import { fieldNames, readFields } from '../../../domain/removal/erased-fields.ts';
+import { ERASURE_EVENT_TYPE, ERASURES_STREAM, RECLAIMED_EVENTS } from '../../../domain/removal/erasure.ts';
+import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { get } from '../core/api.ts';
 import { grouped, parseCount } from '../core/format.ts';
@@ -35,7 +38,9 @@ interface Row {
   /** The position of the newest record, and the time of the oldest. */
   readonly position: number;
   time: string;
-  readonly streams: Set<unknown>;
+  readonly streams: Set<string>;
+  /** The names of the erased fields. It is empty if the request has erased whole events. */
+  readonly fields: Set<string>;
 }
 
 /** Shows a page of requests, from the revision `to` backwards. */
@@ -62,7 +67,7 @@ export function PastErasures({ to }: { to: string }): VNode {
               rows={rows}
               keyOf={({ position }) => position}
               columns={[
-                ['Reason', ({ reason }) => <Text of={reason} />, 'lead'],
+                ['Reason', (row) => <Text of={describeRow(row)} />, 'lead'],
                 ['Time', ({ time }) => <Time of={time} />, 'time'],
                 ['Requester', ({ requester }) => <Text of={requester || 'not given'} />],
                 ['Streams', ({ streams }) => grouped(streams.size), 'number'],
@@ -77,6 +82,10 @@ export function PastErasures({ to }: { to: string }): VNode {
   );
 }
 
+function describeRow({ reason, fields }: Row): string {
+  return fields.size === 0 ? reason : `${reason} (fields: ${[...fields].join(', ')})`;
+}
+
 async function readRows(
   from: number | undefined,
   signal: AbortSignal,
@@ -85,20 +94,35 @@ async function readRows(
   for (let [next, reads] = [from, 1]; ; reads++) {
     const page = await readPage(SOURCE, next, READ, signal);
     for (const { type, dataText = '', metadataText: origin = '', createdAt: time, position, revision } of page.events) {
-      const { streamId, reason, requestedBy, beganAt, projection } = {
+      const { streamId, fields, reason, requestedBy, beganAt, projection } = {
         ...parseObject(dataText),
         ...parseObject(origin),
       };
-      // Server projections erase their own outdated states.
-      if (type !== ERASURE_EVENT_TYPE || typeof reason !== 'string' || projection !== undefined) continue;
+      const id = String(streamId);
+      // The store erases outdated states and parked reasons by itself.
+      if (type !== ERASURE_EVENT_TYPE || typeof reason !== 'string' || projection !== undefined || isParkedStream(id))
+        continue;
+      const streams = id === RECLAIMED_EVENTS ? [] : [subjectOf(id) ?? id];
+      const names = fieldNames(readFields(fields));
       const last = rows.at(-1);
       const isClose = (row: Row): boolean =>
         beganAt !== undefined || Date.parse(row.time) - Date.parse(time) <= GAP_MILLIS;
-      if (last?.origin === origin && last.reason === reason && isClose(last)) {
+      const request = JSON.stringify([requestedBy, beganAt]);
+      if (last?.origin === request && last.reason === reason && isClose(last)) {
         last.time = time;
-        last.streams.add(streamId);
+        for (const one of streams) last.streams.add(one);
+        for (const name of names) last.fields.add(name);
       } else if (rows.length === ROWS_MAX) return { rows, next: revision };
-      else rows.push({ origin, reason, requester: String(requestedBy), position, time, streams: new Set([streamId]) });
+      else
+        rows.push({
+          origin: request,
+          reason,
+          requester: String(requestedBy),
+          position,
+          time,
+          streams: new Set(streams),
+          fields: new Set(names),
+        });
     }
     next = page.next;
     if (next === undefined || reads === READS_MAX) return { rows, next };

@@ -119,6 +119,7 @@ function FieldValue({ event, field, sought = '' }: { event: StoredEvent; field: 
   const value = useMemo(() => fieldText(event, field), [event, field.part, field.key]);
   const isCut = event[`${field.part}Bytes`] !== undefined;
   if (event.erased) return <Badge>erased</Badge>;
+  if (isWithheld(event)) return <Badge>fields erased</Badge>;
   if (value === null) return <span class="note">{isCut ? 'large event: open it' : '–'}</span>;
   const text = excerpt(value, sought, false);
   return (
@@ -128,10 +129,16 @@ function FieldValue({ event, field, sought = '' }: { event: StoredEvent; field: 
   );
 }
 
+/** A row drops its payloads when it learns of an erasure. Opening the event shows what is left. */
+function isWithheld({ erasedFields, dataText, dataBase64, metadataText }: StoredEvent): boolean {
+  return erasedFields !== undefined && !dataText && !dataBase64 && !metadataText;
+}
+
 /** One line of the data, or of the id or the metadata if only that explains a match. */
 export function Preview({ event, sought = '' }: { event: StoredEvent } & Sought): VNode {
   const { erased, dataText = '', dataBase64, dataBytes, metadataText = '' } = event;
   if (erased) return <Badge>erased</Badge>;
+  if (isWithheld(event)) return <Badge>fields erased</Badge>;
   const isExplained = [dataText, event.streamId, event.type, ...event.tags].some((part) => contains(part, sought));
   let text = excerpt(dataText, sought, dataBytes !== undefined).trim() || (dataText === '' ? 'no data' : 'blank');
   if (dataBase64 !== undefined) text = `binary, ${size(dataBytes ?? atob(dataBase64).length)}`;

@@ -2,6 +2,7 @@
  * One event in full, over the view that it was opened from.
  */
 import type { VNode } from 'preact';
+import { fieldNames } from '../../../domain/removal/erased-fields.ts';
 import { grouped, parseCount } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { go, here, link } from '../core/route.ts';
@@ -22,7 +23,7 @@ import { eventJson } from './event-text.ts';
 import { CHECK_MILLIS } from './event-window.ts';
 import type { ValueMenu } from './json-tree.tsx';
 import { Payload } from './payload.tsx';
-import { isSameEvent, lookUp, readPage } from './read-events.ts';
+import { hasSameLoss, isSameEvent, lookUp, readPage } from './read-events.ts';
 import type { EventName } from './read-events.ts';
 
 type FactList = Parameters<typeof Facts>[0]['of'];
@@ -73,7 +74,7 @@ async function followEvent(
     const { events } = await readPage(source, name.revision, { limit: 1 }, signal);
     const event = events.find(({ revision }) => revision === name.revision);
     let now = event;
-    while (isSameEvent(now, event) && now?.erased === event?.erased) {
+    while (isSameEvent(now, event) && hasSameLoss(now, event)) {
       show(event ?? null);
       await sleep(CHECK_MILLIS, signal);
       [now] = await lookUp([name], signal);
@@ -83,7 +84,8 @@ async function followEvent(
 
 function Details({ event }: { event: StoredEvent }): VNode {
   const { mayOn, maySome } = useSession();
-  const { streamId, revision, tags, erased } = event;
+  const { streamId, revision, tags, erased, erasedFields } = event;
+  const lost: FactList = erasedFields ? [['Erased fields', <Text of={fieldNames(erasedFields).join(', ')} />]] : [];
   const file = `event-${event.position}`;
   const system = streamId.startsWith('$');
   const menuOf = (part: 'data' | 'metadata'): ValueMenu | undefined =>
@@ -98,6 +100,7 @@ function Details({ event }: { event: StoredEvent }): VNode {
           ['Time', <EventTime of={event.createdAt} zone={TIME_ZONE} />],
           ...(maySome('read') && !system ? processFacts(event) : []),
           ['Tags', tags.length === 0 ? 'none' : <TagLinks tags={tags} />],
+          ...lost,
         ]}
       />
       <EventFate event={event} />

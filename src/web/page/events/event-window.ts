@@ -16,6 +16,7 @@ import { useFeed } from '../core/use-load.ts';
 import type { LoadState } from '../core/use-load.ts';
 import { monotonicMillis, sleep } from '../time.ts';
 import {
+  hasSameLoss,
   isSameEvent,
   lookUp,
   onlyIn,
@@ -207,7 +208,7 @@ class EventWindow {
     const kept = this.#events.filter((event) => isSameEvent(event, current.get(event.position)));
     this.#events = kept.flatMap((event) => {
       const now = current.get(event.position) ?? event;
-      if (now.erased === event.erased) return [event];
+      if (hasSameLoss(now, event)) return [event];
       // A row among the results of a search would still tell what the event contained.
       return selectsByContent(this.#options.source) ? [] : [now];
     });

@@ -58,6 +58,11 @@ export function isSameEvent(one: StoredEvent | undefined, other: StoredEvent | u
   return one?.id === other?.id && one?.createdAt === other?.createdAt;
 }
 
+/** Returns whether two copies of an event have lost the same. */
+export function hasSameLoss(one: StoredEvent | undefined, other: StoredEvent | undefined): boolean {
+  return one?.erased === other?.erased && JSON.stringify(one?.erasedFields) === JSON.stringify(other?.erasedFields);
+}
+
 /** Returns the parameters that make a read of any other store fail with STORE_CHANGED. */
 export function onlyIn(store: EventPage['store']): QueryParameters {
   return { 'store.clusterId': store?.clusterId, 'store.lineage': store?.lineage };

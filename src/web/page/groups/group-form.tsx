@@ -3,7 +3,8 @@
  */
 import type { VNode } from 'preact';
 import { formatDuration } from '../../../config/duration.ts';
-import { continuationText, DEFAULT_GROUP_SETTINGS } from '../../../domain/consumer-group.ts';
+import { continuationText } from '../../../domain/consumer-group.ts';
+import { NEW_GROUP } from '../../../domain/parked-policy.ts';
 import type { GroupNumbers, GroupSettings } from '../../../domain/consumer-group.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { isView } from '../../../security/default-acl.ts';
@@ -54,7 +55,7 @@ export function NewGroup(): VNode {
   const { may } = useSession();
   const run = async (values: Values): Promise<string | VNode> => {
     const name = values('name');
-    const settings = changedSettings(values, DEFAULT_GROUP_SETTINGS);
+    const settings = changedSettings(values, NEW_GROUP);
     const source = 'delayMillis' in settings ? 'delayedSource' : 'source';
     const group = { name, [source]: sourceOf(values), ...startOf(values), settings };
     if (values('pushes') !== '') {
@@ -71,7 +72,7 @@ export function NewGroup(): VNode {
         <>
           <Field label="Name" name="name" required />
           <SourceFields values={values} />
-          <SettingFields values={values} settings={DEFAULT_GROUP_SETTINGS} isNew />
+          <SettingFields values={values} settings={NEW_GROUP} isNew />
           {may('group-push') && <Check name="pushes">Push the events to a webhook</Check>}
           {values('pushes') !== '' && <WebhookFields values={values} />}
         </>
@@ -172,7 +173,9 @@ function SettingFields(props: { values: Values; settings: GroupSettings; isNew: 
       {values('strategy') === 'by-tag' && (
         <Field label="Tag prefix" name="tagPrefix" value={settings.tagPrefix} placeholder="customer:" required />
       )}
-      <Select label="After an event is parked" name="parkedPolicy" options={POLICIES} value={settings.parkedPolicy} />
+      {['ordered', 'by-tag'].includes(values('strategy') || settings.strategy) && (
+        <Select label="After an event is parked" name="parkedPolicy" options={POLICIES} value={settings.parkedPolicy} />
+      )}
       {(isNew || settings.delayMillis !== undefined) && (
         <Field
           label="Delay"

@@ -4,7 +4,7 @@
 import type { VNode } from 'preact';
 import { get } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
-import { useSession } from '../core/rights.ts';
+import { conditionsOf, useSession } from '../core/rights.ts';
 import { here, link } from '../core/route.ts';
 import type { PageRoute } from '../core/route.ts';
 import type { Group } from '../core/shapes.ts';
@@ -99,7 +99,7 @@ function oldestText({ lagMillis, nextDueTime }: Group): string {
 
 /** Which events a consumer group delivers. */
 export function sourceText({ source: { streamId, all } }: Group): string {
-  const { streamPrefix, typePrefix, streamRegex, typeRegex, query } = all?.filter ?? {};
+  const { streamPrefix, typePrefix, streamRegex, typeRegex, query } = conditionsOf(all?.filter);
   const items = query?.items.map(({ types, tags }) => [...types, ...tags.map((tag) => `#${tag}`)].join(' '));
   const kinds = [
     streamId && `stream ${streamId}`,
@@ -109,7 +109,7 @@ export function sourceText({ source: { streamId, all } }: Group): string {
     typeRegex && `types /${typeRegex}/`,
     items?.join(' or '),
   ];
-  return kinds.find(Boolean) ?? 'all';
+  return kinds.filter(Boolean).join(': ') || 'all';
 }
 
 function GroupState({ group }: { group: Group }): VNode {

@@ -190,7 +190,7 @@ function Settle({ group, parked, filter }: { group: Group; parked?: Parked; filt
   );
   const mayHold = group.settings.parkedPolicy === 'hold' && (parked ?? filter) !== undefined;
   const run = async (verb: 'replay' | 'discard', releaseHeld: boolean): Promise<string> => {
-    const selection = parked && { ids: [parked.id] };
+    const selection = parked === undefined ? { all: filter === undefined } : { ids: [parked.id] };
     const discard = verb === 'discard';
     const body = { selection, filter, discard, releaseHeld };
     const { replayed, discarded } = await send<Record<'replayed' | 'discarded', number>>(

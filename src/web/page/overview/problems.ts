@@ -113,7 +113,7 @@ function ofMember(
       'It may have acknowledged events that the others lack. Stop it, and copy its data directory before you let it rejoin.';
     return [bad(`${name} is quarantined: its log has diverged`, advice)];
   }
-  if (quarantine !== '') {
+  if (quarantine !== '' && quarantine !== 'disk-full') {
     const advice = 'It cannot trust its data, so it serves no clients. Give it a new copy from the others:';
     return [bad(`${name} is quarantined (${quarantine})`, advice, { command: { verb: 'cluster rejoin', name } })];
   }

@@ -70,9 +70,9 @@ export class ResultFiles {
 
 /** The line has the format of `graveyar export`, so it keeps every byte and can be imported. */
 function jsonLine(event: StoredEvent): string {
-  const { streamId: stream, revision, position, id, type, contentType, tags, erased } = event;
+  const { streamId: stream, revision, position, id, type, contentType, tags, erased, erasedFields } = event;
   const createdAt = event.createdAt.replace(/(\.\d{3})000Z$/, '$1Z');
-  const optional = { ...(tags.length > 0 && { tags }), ...(erased && { erased }) };
+  const optional = { ...(tags.length > 0 && { tags }), ...(erased && { erased }), erasedFields };
   const head = JSON.stringify({ stream, revision, position, createdAt, id, type, contentType, ...optional });
   const payloads = PARTS.map((part) => {
     const [text, base64] = [event[`${part}Text`], event[`${part}Base64`]];

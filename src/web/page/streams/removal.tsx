@@ -8,6 +8,7 @@ import { grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { ErasureProgress } from '../erasure/erasure-progress.tsx';
+import { fieldFlags, FieldNames, fieldsAndReason } from '../erasure/field-names.tsx';
 import { Action } from '../parts/dialog.tsx';
 import { Check, Field } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
@@ -16,6 +17,7 @@ import { countOf } from './stream-facts.ts';
 import type { StreamFacts } from './stream-facts.ts';
 
 export const STAYS = 'Id, type, position and time stay. This cannot be undone.';
+const ONLY_FIELDS = 'If you name fields, you lose only those.';
 
 /** The action that deletes a stream. */
 export function DeleteStream({ facts }: { facts: StreamFacts }): VNode {
@@ -46,15 +48,19 @@ export function EraseStream({
   mayDelete: boolean;
 }): VNode {
   const erase = useErase();
-  const run = (values: Values): Promise<VNode> =>
-    values('delete') === '' ? erase('erase-events', name, values, { all: true }) : erase('erase', name, values, {});
+  const run = async (values: Values): Promise<VNode> => {
+    if (values('delete') === '') return erase('erase-events', name, values, { all: true });
+    if (fieldFlags(values) !== null) throw new Error('Deleting the stream erases whole events, so name no fields.');
+    return erase('erase', name, values, {});
+  };
   return (
     <Action danger label="Erase" button="Erase events" title={['Erase ', <Text of={name} />, '?']} run={run}>
       <p>
         You lose the data, metadata and tags of all its events, on every member:{' '}
         <strong>{counted(facts === null ? 0 : countOf(facts), 'event')}</strong> at the moment, and those that were
-        removed before. {STAYS}
+        removed before. {ONLY_FIELDS} {STAYS}
       </p>
+      <FieldNames />
       <Reason />
       {facts !== null && mayDelete && <Check name="delete">Also delete the stream</Check>}
     </Action>
@@ -70,8 +76,9 @@ export function EraseEvent({ event: { streamId, revision, type } }: { event: Sto
     <Action danger label="Erase" button="Erase event" title="Erase this event?" run={run}>
       <p>
         You lose the data, metadata and tags of revision {grouped(revision)} (<Text of={type} />) of{' '}
-        <Text of={streamId} />, on every member. {STAYS}
+        <Text of={streamId} />, on every member. {ONLY_FIELDS} {STAYS}
       </p>
+      <FieldNames />
       <Reason />
     </Action>
   );
@@ -92,7 +99,7 @@ export function Reason(): VNode {
 function useErase(): (path: string, streamId: string, values: Values, what: object) => Promise<VNode> {
   const { user: requestedBy } = useSession();
   return async (path, streamId, values, what) => {
-    const body = { ...what, id: randomId(), reason: values('reason'), requestedBy };
+    const body = { ...what, id: randomId(), ...fieldsAndReason(values), requestedBy };
     const { position } = await send<{ position: number }>('POST', `streams/-/${path}`, { streamId }, body);
     return <ErasureProgress position={position} />;
   };

@@ -57,7 +57,7 @@ export function EditAcl({ facts }: { facts: StreamFacts }): VNode {
     const lists = ACL_LABELS.flatMap(([list]) =>
       values(list).trim() === '' ? [] : [[list, parseList(values(list))] as const],
     );
-    return save(facts, values, { acl: lists.length === 0 ? undefined : Object.fromEntries(lists) });
+    return save(facts, values, { acl: Object.fromEntries(lists) });
   };
   return (
     <Action label="ACL" button="Set ACL" title={['ACL of ', <Text of={facts.name} />]} run={run}>

@@ -23,9 +23,9 @@ const host = z
 export const security = z.object({
   mode: z
     .enum(SECURITY_MODES)
-    .default('Disabled')
+    .default('Required')
     .describe(
-      'Required: connections need TLS, and clients need a user. Preferred: members also accept connections without TLS, and clients without a user. A change between Disabled and Required must go through Preferred. Disabled: clients need no user, and only connections for which tls names certificates are encrypted.',
+      'Required: connections need TLS, and clients need a user. Preferred: members also accept connections without TLS, and clients without a user. A change between Disabled and Required must go through Preferred, unless the cluster hibernates. Disabled: clients need no user, and only connections for which tls names certificates are encrypted.',
     ),
   hosts: z
     .array(host)
@@ -99,13 +99,14 @@ const HAS_TLS = (self: string): string =>
 
 /**
  * A rule for the whole object. All members must run with Preferred before any of them may require
- * or refuse TLS. If TLS is on anyway, only authentication changes.
+ * or refuse TLS. If TLS is on anyway, only authentication changes. A hibernation stops all members.
  */
 export const MODE_RULE: Rule = {
   rule: [
     'self.spec.security.mode == oldSelf.spec.security.mode',
     "self.spec.security.mode == 'Preferred'",
     "(has(self.status) && has(self.status.security) && self.status.security == 'Preferred')",
+    '(has(self.spec.hibernate) && self.spec.hibernate)',
     `(${HAS_TLS('self')} && ${HAS_TLS('oldSelf')})`,
   ].join(' || '),
   messageExpression:

@@ -58,7 +58,7 @@ export const RESERVED_SETTINGS: Readonly<Record<string, readonly SettingKey[]>> 
     'peerTlsKey',
     'peerTlsAuthority',
   ],
-  'use spec.security.mode': ['tlsOptional', 'authentication', 'insecure'],
+  'use spec.security.mode': ['tlsOptional', 'authentication', 'disableAuthentication', 'insecure'],
   'use the Secrets <name>-admin and <name>-operator': ['adminPassword', 'adminPasswordFile', 'operatorTokenFile'],
 };
 

@@ -2,6 +2,7 @@
  * What `spec.access` of a cluster allows a namespace. Pure.
  */
 import type { Grant } from '../../src/client/access-client.ts';
+import { printGrant } from '../../src/security/grant-text.ts';
 import { coversPattern, includes, matches } from '../../src/security/role.ts';
 import type { AccessRule } from '../api/users/grants.ts';
 
@@ -47,7 +48,7 @@ export function splitGrants(
 
 /** Formats grants as `graveyar roles set` takes them. */
 export function printGrants(grants: readonly Grant[]): string {
-  return grants.map(({ actions, streams }) => `"${actions.join()} on ${streams}"`).join(', ') || 'nothing';
+  return grants.map((grant) => `"${printGrant(grant)}"`).join(', ') || 'nothing';
 }
 
 /** Explains why `limit` does not allow these grants. The text follows the name of the policy. */

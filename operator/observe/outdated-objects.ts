@@ -19,7 +19,9 @@ export function areCurrent(cluster: GraveyarCluster, objects: ClusterObjects): b
     objects.shared.some(
       (one) => one.kind === wanted.kind && refOf(one).name === refOf(wanted).name && isApplied(wanted, one),
     );
-  return sharedObjects(cluster).every(exists) && outdatedClaims(cluster, objects).length === 0;
+  // Kubernetes restarts the pods of a changed Deployment, and that setting alone is not worth it.
+  const areApplied = [true, false].some((opensStore) => sharedObjects(cluster, opensStore).every(exists));
+  return areApplied && outdatedClaims(cluster, objects).length === 0;
 }
 
 /**

@@ -237,7 +237,8 @@ function unhealthyMembers({ observed }: ReconcileState, view: ClusterView): Prob
   if (unhealthy.length === 0) return [];
   const how = unhealthy.map((voter) => `${voter.name}: ${unhealthyReason(voter)}`).join('; ');
   const message = `${unhealthy.length} of ${view.voters.length} voters are unhealthy. ${how}`;
-  const quarantined = unhealthy.filter(({ quarantine }) => quarantine !== null);
+  // A full disk has a problem of its own, and needs no new volume.
+  const quarantined = unhealthy.filter(({ quarantine }) => quarantine !== null && quarantine.kind !== 'disk-full');
   const persistent = unhealthy.some(({ instance }) => isFailing(instance));
   const isKept = observed.resource.whenQuarantined === 'Keep';
   // Voters are replaced one at a time, so the others wait for the snapshot too.

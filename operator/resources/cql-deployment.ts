@@ -11,6 +11,7 @@ import { inherit } from './additions/inherited-metadata.ts';
 import { withAdditions } from './additions/pod-additions.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built, Plain } from './built-object.ts';
+import { withOpenStore } from './disable-authentication.ts';
 import { ALL_INTERFACES, MOUNT, securityFlags, serverContainer, tlsFlags } from './member-container.ts';
 import type { Flag } from './member-container.ts';
 import { clusterSelector, peersDomain, PORTS, TEMPLATE_HASH_ANNOTATION } from './names.ts';
@@ -23,8 +24,8 @@ import { hashOf } from './template-hash.ts';
 const ENDPOINT_LAG_SECONDS = 3;
 const SECRETS = '/etc/graveyar';
 
-/** The Deployment, with the name of the cluster. */
-export function cqlDeployment(cluster: GraveyarCluster, cql: CqlStorage): Built<V1Deployment> {
+/** The Deployment, with the name of the cluster. For `opensStore`, see {@link withOpenStore}. */
+export function cqlDeployment(cluster: GraveyarCluster, cql: CqlStorage, opensStore = true): Built<V1Deployment> {
   const { name } = cluster.metadata;
   const { metadata, spec } = unhashedTemplate(cluster, cql);
   const annotations = { ...metadata.annotations, [TEMPLATE_HASH_ANNOTATION]: cqlTemplateHash(cluster, cql) };
@@ -37,7 +38,10 @@ export function cqlDeployment(cluster: GraveyarCluster, cql: CqlStorage): Built<
       selector: { matchLabels: clusterSelector(name) },
       revisionHistoryLimit: 1,
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },
-      template: inherit(cluster, { metadata: { ...metadata, annotations }, spec }),
+      template: inherit(cluster, {
+        metadata: { ...metadata, annotations },
+        spec: opensStore ? withOpenStore(cluster, spec) : spec,
+      }),
     },
   };
 }

@@ -9,6 +9,7 @@ import { inherit, mergeMetadata } from './additions/inherited-metadata.ts';
 import { securityContextOf, withAdditions } from './additions/pod-additions.ts';
 import { archiveAccess } from './archive-access.ts';
 import type { Plain } from './built-object.ts';
+import { withOpenStore } from './disable-authentication.ts';
 import { forkContainers, forkVolumes, isForking, clusterForMember } from './fork-container.ts';
 import { memberContainer, VOLUME } from './member-container.ts';
 import { accountName, clusterLabels, clusterSelector, LABEL, TEMPLATE_HASH_ANNOTATION } from './names.ts';
@@ -35,7 +36,7 @@ const REPAIRS_ANNOTATION = 'graveyar.dev/secret-repairs';
 export function podTemplate(cluster: GraveyarCluster, member: string): PodTemplate {
   const { metadata, spec } = unhashedTemplate(cluster, member);
   const annotations = { ...metadata.annotations, [TEMPLATE_HASH_ANNOTATION]: templateHash(cluster) };
-  return inherit(cluster, { metadata: { ...metadata, annotations }, spec });
+  return inherit(cluster, { metadata: { ...metadata, annotations }, spec: withOpenStore(cluster, spec) });
 }
 
 /** The template hash for the current spec, the same for all members. */

@@ -15,8 +15,8 @@ import { OBJECT_HASH_ANNOTATION } from './names.ts';
 import { peersService, readService, readWriteService } from './services.ts';
 import { hashOf } from './template-hash.ts';
 
-/** All shared objects. */
-export function sharedObjects(cluster: GraveyarCluster): BuiltObject[] {
+/** All shared objects. For `opensStore`, see {@link cqlDeployment}. */
+export function sharedObjects(cluster: GraveyarCluster, opensStore = true): BuiltObject[] {
   const { cql } = cluster.spec.storage;
   return [
     memberServiceAccount,
@@ -25,7 +25,7 @@ export function sharedObjects(cluster: GraveyarCluster): BuiltObject[] {
     readService,
     readWriteService,
     disruptionBudget,
-    ...(cql === undefined ? [] : [() => cqlDeployment(cluster, cql)]),
+    ...(cql === undefined ? [] : [() => cqlDeployment(cluster, cql, opensStore)]),
   ].map((build) => hashed(inherit<BuiltObject>(cluster, build(cluster))));
 }
 

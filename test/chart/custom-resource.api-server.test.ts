@@ -171,9 +171,11 @@ describe('a new cluster', () => {
   });
 
   it('gets the same defaults as in the operator', async () => {
-    const made = await plane.api.create(CLUSTERS, object(MINIMAL_SPEC, 'filled'));
-    expect((made as unknown as { spec: object }).spec).toEqual(clusterWith().spec);
-    expect(parseGraveyarCluster(made).spec).toEqual(clusterWith().spec);
+    const { security: _, ...given } = MINIMAL_SPEC;
+    const made = await plane.api.create(CLUSTERS, object(given, 'filled'));
+    const { spec } = clusterWith({ security: { mode: 'Required' } });
+    expect((made as unknown as { spec: object }).spec).toEqual(spec);
+    expect(parseGraveyarCluster(made).spec).toEqual(spec);
   });
 
   it('keeps all fields', async () => {
@@ -200,6 +202,7 @@ describe('a change', () => {
     ['of settings', withSettings({}), withSettings({ logLevel: 'debug' })],
     ['of the name of a Secret', tls({ client: { secretName: 'a' } }), tls({ client: { secretName: 'b' } })],
     ['that begins to turn on security', MINIMAL_SPEC, mode('Preferred')],
+    ['that turns off security while it hibernates', mode('Required'), minimal({ hibernate: true })],
     ['that begins to turn on security, with certificates', MINIMAL_SPEC, mode('Preferred', given)],
     ['from the certificates of the operator', mode('Required'), mode('Required', given)],
     ['to the certificates of the operator', mode('Required', given), mode('Required')],

@@ -20,7 +20,10 @@ const render = (values: object) =>
 
 it('has rights only on its prefix, and the namespace may grant them', async () => {
   const objects = await render({});
-  const grants = [{ actions: ['read', 'append', 'delete', 'cluster-read'], streams: 'graveyar-verify-*' }];
+  const grants = [
+    { actions: ['read', 'append', 'delete'], streams: 'graveyar-verify-*' },
+    { actions: ['cluster-read'], streams: '*' },
+  ];
   expect(one(objects, 'GraveyarUser')).toMatchObject({ metadata: { name: 'store-verifier' }, spec: { grants } });
   expect(one(objects, 'GraveyarCluster')).toMatchObject({ spec: { access: [{ namespaces: ['shop'], grants }] } });
 });

@@ -160,3 +160,9 @@ it('have Secrets that follow the policy of the volumes', { timeout: SETTLE_MILLI
   await settled('Required');
   expect(await owners()).toEqual([]);
 });
+
+it('admit clients without a user again in the mode Preferred', { timeout: SETTLE_MILLIS }, async () => {
+  await setup.cluster.change({ security: { mode: 'Preferred' } });
+  await settled('Preferred');
+  expect(await appending()()).toBe(1);
+});

@@ -148,8 +148,9 @@ groups:
         expr: >-
           (graveyar_clock_ahead_seconds{job="graveyar"} > 0 and increase(graveyar_append_events_total{job="graveyar"}[15m]) > 0)
           or graveyar_store_event_time_ahead_seconds{job="graveyar"} > 60
+          or graveyar_store_clock_doubt_seconds{job="graveyar"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: 'The clock of {{ $labels.instance }} and the times of events differ by {{ $value | humanizeDuration }}.'
+          summary: 'The clock of {{ $labels.instance }} differs from other clocks or the times of events by {{ $value | humanizeDuration }}.'
           runbook_url: docs/operating/monitoring.md#graveyarclockwrong

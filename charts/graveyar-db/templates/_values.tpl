@@ -32,8 +32,9 @@ lists joined; in a conflict, the usual name wins.
 {{- $_ := set $values.pod "platformIds" true -}}
 {{- end -}}
 {{- if ($values.verifier).enabled -}}
-{{- $grant := dict "actions" (list "read" "append" "delete" "cluster-read") "streams" "graveyar-verify-*" -}}
-{{- $user := dict "name" (printf "%s-verifier" (include "graveyar-db.cluster" .)) "grants" (list $grant) -}}
+{{- $grant := dict "actions" (list "read" "append" "delete") "streams" "graveyar-verify-*" -}}
+{{- $status := dict "actions" (list "cluster-read") "streams" "*" -}}
+{{- $user := dict "name" (printf "%s-verifier" (include "graveyar-db.cluster" .)) "grants" (list $grant $status) -}}
 {{- $_ := set $values "users" (append ($values.users | default list) $user) -}}
 {{- end -}}
 {{- /* The operator gives a user only what a rule allows its namespace. */ -}}

@@ -40,7 +40,7 @@ const grant = z.object({
     .min(1)
     .max(STREAM_ID_MAX)
     .regex(/^[^*]*\*?$/)
-    .describe('A stream id, or a prefix followed by *. cluster-read and full-backup ignore it.'),
+    .describe('A stream id, or a prefix followed by *. cluster-read and full-backup need *.'),
 });
 
 export const grants = z.array(grant).max(GRANTS_MAX);

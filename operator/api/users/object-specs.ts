@@ -75,7 +75,12 @@ const settings = z.object({
     .describe('ordered (the default), by-tag, round-robin or single.')
     .exactOptional(),
   tagPrefix: text('Selects the tag for by-tag.'),
-  parkedPolicy: z.enum(['continue', 'hold']).describe('continue (the default) or hold.').exactOptional(),
+  parkedPolicy: z
+    .enum(['continue', 'hold'])
+    .describe(
+      'hold or continue. Default: hold for a new group with the strategy ordered or by-tag. An existing group keeps its policy.',
+    )
+    .exactOptional(),
   delayMillis: whole(
     { min: 1, max: DELAY_MILLIS_MAX },
     'Delivers each event at this age. Adding or removing the delay needs a reset.',
@@ -96,7 +101,9 @@ const webhook = z.object({
 
 export const groupSpec = objectSpec
   .extend({
-    source: source.meta(EXACTLY_ONE).describe('Exactly one selection of events. A change needs a reset.'),
+    source: source
+      .meta(EXACTLY_ONE)
+      .describe('Exactly one selection of events. A change needs a reset, unless a query only gains types.'),
     from: z
       .enum(['Start', 'End'])
       .default('Start')
@@ -110,6 +117,10 @@ export const groupSpec = objectSpec
 export const projectionSpec = objectSpec
   .extend({
     script: z.string().min(1).describe('JavaScript or TypeScript. A change needs a reset, or keepStates.'),
+    version: whole(
+      { min: 1, max: Number.MAX_SAFE_INTEGER },
+      'Raise it with each change of the script. A lower version than the store has changes no script.',
+    ),
     emit: flag('Lets the script call emit and linkTo.'),
     kurrentRules: flag("Runs the script under KurrentDB's rules. A change counts as a change of the script."),
     keepStates: flag('Lets a changed script go on with the states and the position.'),

@@ -4,11 +4,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
 import { invalid } from '../../../src/client/arguments.ts';
-import { hasDelay, isSameSource } from '../../../src/client/consumer-groups/group-messages.ts';
+import { hasDelay, relationOf } from '../../../src/client/consumer-groups/group-messages.ts';
 import type { ConsumerGroup, NewGroup } from '../../../src/client/consumer-groups/group-messages.ts';
 import type { WebhookSettings } from '../../../src/client/consumer-groups/webhook-messages.ts';
 import { GroupExistsError, GroupNotFoundError } from '../../../src/client/errors.ts';
-import { DEFAULT_GROUP_SETTINGS, DEFAULT_WEBHOOK } from '../../../src/domain/consumer-group.ts';
+import { DEFAULT_WEBHOOK } from '../../../src/domain/consumer-group.ts';
+import { declaredSettings } from '../../../src/domain/parked-policy.ts';
 import { GROUP_RESOURCE } from '../../api/users/object-definitions.ts';
 import type { Secret } from '../../observe/kinds.ts';
 import { textIn } from '../../observe/read-secret.ts';
@@ -70,9 +71,12 @@ function storedObjectOf(group: ConsumerGroup): StoredObject<Spec> {
           hasAccepted: webhook.hasAccepted,
           isAtEvent: group.delayed > 0 || (webhook.hasAccepted === false && group.inFlight > 0),
         },
-    hasBasisOf: (spec) => isSameSource(source, sourceOf(spec)) && hasDelay(settings) === hasDelay(spec.settings),
+    hasBasisOf: (spec) =>
+      ['same', 'more'].includes(relationOf(source, sourceOf(spec))) && hasDelay(settings) === hasDelay(spec.settings),
     hasSettingsOf: (spec) =>
-      isDeepStrictEqual(settings, { ...DEFAULT_GROUP_SETTINGS, ...spec.settings }) && hasWebhookOf(group, spec),
+      relationOf(source, sourceOf(spec)) === 'same' &&
+      isDeepStrictEqual(settings, declaredSettings(spec.settings ?? {}, settings.parkedPolicy)) &&
+      hasWebhookOf(group, spec),
   };
 }
 

@@ -23,12 +23,22 @@ export const projectionAdapter: Adapter<Spec> = {
     }),
   async save(
     { client: { serverProjections: projections }, name, call },
-    { script, emit, kurrentRules, stopped },
+    { script, emit, kurrentRules, stopped, version },
     change,
   ) {
-    if (change === 'create') return projections.create(name, script, { ...call(), emit, kurrentRules, stopped });
-    if (stopped) await projections.stop(name, call());
-    await projections.update(name, { script, emit, kurrentRules, reset: change === 'reset' }, call());
+    const options = { emit, kurrentRules, stopped };
+    const reset = change === 'reset';
+    if (change === 'create' && version === undefined)
+      return projections.create(name, script, { ...call(), ...options });
+    if (stopped && change !== 'create') await projections.stop(name, call());
+    if (version === undefined) {
+      await projections.update(name, { script, emit, kurrentRules, reset }, call());
+    } else if ((await projections.ensure(name, script, { ...call(), ...options, version, reset })) === version) {
+      // With its own version, the resource also undoes an edit by hand, and a change of the owner.
+      const found = await projections.get(name, call());
+      const edit = { script, emit, kurrentRules, reset: reset && !hasScript(found, { script, kurrentRules }) };
+      if (found.deployedVersion === version) await projections.replace(name, found.etag, edit, call());
+    }
     if (!stopped) await projections.start(name, call());
   },
   remove: ({ client, name, call }) => client.serverProjections.delete(name, call()),
@@ -36,6 +46,8 @@ export const projectionAdapter: Adapter<Spec> = {
 
 function storedObjectOf(projection: ServerProjection): StoredObject<Spec> {
   const { script, kurrentRules, emit, owner, status, lagPositions, position, handledEvents } = projection;
+  const { deployedVersion = 0 } = projection;
+  const isOlder = ({ version = deployedVersion }: Spec): boolean => version < deployedVersion;
   // Without a position, the first round has not checked the owner's rights yet.
   const work = { isIdle: lagPositions === 0 && position !== null, position: position ?? -1, handled: handledEvents };
   return {
@@ -45,9 +57,15 @@ function storedObjectOf(projection: ServerProjection): StoredObject<Spec> {
     problem: problemOf(projection),
     work: status === 'stopped' ? undefined : work,
     warnings: projection.warnings,
-    hasBasisOf: (spec) => spec.script === script && spec.kurrentRules === kurrentRules,
-    hasSettingsOf: (spec) => spec.emit === emit && spec.stopped === (status === 'stopped'),
+    hasBasisOf: (spec) => isOlder(spec) || hasScript(projection, spec),
+    hasSettingsOf: (spec) =>
+      spec.stopped === (status === 'stopped') &&
+      (isOlder(spec) || (spec.emit === emit && (spec.version ?? deployedVersion) === deployedVersion)),
   };
+}
+
+function hasScript(found: ServerProjection, spec: Pick<Spec, 'script' | 'kurrentRules'>): boolean {
+  return spec.script === found.script && spec.kurrentRules === found.kurrentRules;
 }
 
 function problemOf({ name, status, error, fault }: ServerProjection): StoredObject['problem'] {

@@ -9,14 +9,19 @@ export interface Metadata {
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
-/** The tag of an image reference, if it is valid as the value of a label. */
 const TAG = /^[^@]*:([A-Za-z0-9](?:[-\w.]{0,61}[A-Za-z0-9])?)(?:@|$)/;
+
+/** Returns the tag of the cluster's image, if it is valid as the value of a label. */
+export function tagOf({ spec }: GraveyarCluster): string | undefined {
+  return TAG.exec(spec.image.reference)?.[1];
+}
 
 /**
  * Returns the object with the inherited metadata. Its own labels and annotations take precedence.
  */
-export function inherit<T extends { readonly metadata: Metadata }>({ spec }: GraveyarCluster, object: T): T {
-  const version = TAG.exec(spec.image.reference)?.[1];
+export function inherit<T extends { readonly metadata: Metadata }>(cluster: GraveyarCluster, object: T): T {
+  const { spec } = cluster;
+  const version = tagOf(cluster);
   const labels = {
     'app.kubernetes.io/component': 'database',
     ...(version === undefined ? {} : { 'app.kubernetes.io/version': version }),

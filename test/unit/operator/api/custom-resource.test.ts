@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import { customResourceDefinition } from '../../../../operator/api/custom-resource-definition.ts';
 import { isPaused, parseGraveyarCluster } from '../../../../operator/api/graveyar-cluster.ts';
-import { clusterWith } from '../../../support/operator/cluster-specs.ts';
+import { clusterWith, MINIMAL_SPEC } from '../../../support/operator/cluster-specs.ts';
 
 type Schema = Readonly<Record<string, unknown>>;
 
@@ -64,6 +64,11 @@ describe('a resource from the API server', () => {
       pod: { labels: {}, annotations: {} },
     });
     expect(spec.tls).toBeUndefined();
+  });
+
+  it('is secured unless it says otherwise', () => {
+    const { security: _, ...spec } = MINIMAL_SPEC;
+    expect(parseGraveyarCluster({ ...clusterWith(), spec }).spec.security.mode).toBe('Required');
   });
 
   it('is rejected with one line for each invalid field', () => {

@@ -1,9 +1,12 @@
 // The Deployment of a cluster over a CQL database, as a server reads it.
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import type { ClusterObjects } from '../../../../operator/observe/cluster-objects.ts';
+import { areCurrent } from '../../../../operator/observe/outdated-objects.ts';
+import { sharedObjects } from '../../../../operator/resources/shared-objects.ts';
 import { cqlDeployment, cqlTemplateHash } from '../../../../operator/resources/cql-deployment.ts';
 import { certificateHosts } from '../../../../operator/resources/security.ts';
-import { templateHash } from '../../../../operator/resources/pod-template.ts';
+import { podTemplate, templateHash } from '../../../../operator/resources/pod-template.ts';
 import { clientAddressOf } from '../../../../src/config/advertised.ts';
 import { loadSettings } from '../../../../src/config/load-settings.ts';
 import { podAddressIn, podHost } from '../../../../src/net/pod-host.ts';
@@ -73,4 +76,29 @@ it.each([
 ] as const)('keeps the template hash of 0e67bb42 for clusters with volumes (%s)', (mode, hash) => {
   const cluster = clusterWith({ security: { mode } });
   expect(templateHash(cluster)).toBe(hash);
+});
+
+it.each([
+  ['Disabled', 'graveyar_db:0.9.0', true],
+  ['Preferred', 'graveyar_db:0.10.1', true],
+  ['Disabled', 'graveyar_db@sha256:00', true],
+  ['Disabled', 'graveyar_db:0.8.0', false],
+  ['Preferred', 'graveyar_db:v0.8.0@sha256:00', false],
+  ['Required', 'graveyar_db:0.9.0', false],
+] as const)('opens a store that remembers authentication, on both engines: %s, %s', (mode, reference, opens) => {
+  const spec = { security: { mode }, image: { reference } };
+  const pods = [
+    podTemplate(clusterWith(spec), 'orders-1').spec,
+    cqlDeployment(clusterWith({ ...spec, storage: { cql } }), cql).spec?.template.spec,
+  ];
+  const variable = 'GRAVEYAR_DISABLE_AUTHENTICATION';
+  expect(pods.map((pod) => pod?.containers[0]?.env?.some(({ name }) => name === variable))).toEqual([opens, opens]);
+});
+
+it('restarts no pod only to open the store', () => {
+  const cluster = clusterWith({ storage: { cql } });
+  const applied = { shared: sharedObjects(cluster, false), claims: [], statefulSets: [] } as unknown as ClusterObjects;
+  expect(applied.shared).not.toEqual(sharedObjects(cluster));
+  expect(areCurrent(cluster, applied)).toBe(true);
+  expect(areCurrent(clusterWith({ storage: { cql }, image: { reference: 'other' } }), applied)).toBe(false);
 });

@@ -12,7 +12,7 @@ jobs:
       fail-fast: false
       matrix:
         script: ['test:long --']
-        part: [faults, random, simulations, chaos, chaos-cql, power, together, soak, cql, kurrent, system, pods]
+        part: [faults, random, simulations, chaos, chaos-cql, power, together, stress, soak, cql, kurrent, system, pods]
         include:
           - { script: 'test:all -- --part', part: 1/4 }
           - { script: 'test:all -- --part', part: 2/4 }

@@ -28,11 +28,10 @@ interface Scene {
 async function serve(target: string, variables: Readonly<Record<string, string>> = {}): Promise<Scene> {
   const { path, remove } = await temporaryDirectory();
   const spawn = { env: cleanEnvironment({ ...S3_ENVIRONMENT, ...variables }) };
-  const server = await startServerProcess({
-    dataDirectory: join(path, 'data'),
-    flags: ['--archive-to', target],
-    spawn,
-  });
+  const dataDirectory = join(path, 'data');
+  // A new store would wait until its target answers.
+  await (await startServerProcess({ dataDirectory, flags: [] })).stop();
+  const server = await startServerProcess({ dataDirectory, flags: ['--archive-to', target], spawn });
   const client = new GraveyarClient(server.address);
   onTestFinished(async () => {
     client.close();

@@ -13,7 +13,7 @@ import { agreeOnConsistency } from '../../src/storage/cql/driver/agreed-consiste
 import type { CqlConnection } from '../../src/storage/cql/driver/cql-connection.ts';
 import { databaseMailbox, WAITING_MAX } from '../../src/storage/cql/driver/database-mailbox.ts';
 import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts';
-import { INDEXED_VERSION, SCHEMA_VERSION } from '../../src/storage/cql/driver/schema.ts';
+import { FIELDS_VERSION, SCHEMA_VERSION } from '../../src/storage/cql/driver/schema.ts';
 import { readContract } from '../contract/read.contract.ts';
 import { leaderAndFollower } from '../support/cql/cql-subjects.ts';
 import { startSecuredCassandra, SUPERUSER } from '../support/cql/secured-cassandra.ts';
@@ -115,7 +115,7 @@ describe('graveyar cql check', () => {
   it('rejects newer tables, which init leaves alone', async () => {
     const query = 'UPDATE format SET version = ? WHERE id = 0';
     onTestFinished(() => session.write([{ query, params: [SCHEMA_VERSION] }]));
-    await session.write([{ query, params: [INDEXED_VERSION + 1] }]);
+    await session.write([{ query, params: [FIELDS_VERSION + 1] }]);
     expect(await cql('init', ...AS_SUPERUSER)).toMatchObject({ code: EXIT.tooNew });
     expect(await cql('check')).toMatchObject({ code: EXIT.tooNew });
   });
@@ -245,6 +245,13 @@ it('a server has everything that a killed leader had acknowledged', { timeout: L
   await worker.stop();
 
   await patiently(async () => client.untilErased(await client.eraseEvents('orders', 'all', { reason: 'r' })));
+  await patiently(() => client.append('invoice', [{ type: 't', data: { name: 'Ann', cents: 1 } }]));
+  const name = { reason: 'r', fields: { data: ['name'] } };
+  await patiently(async () => client.untilErased(await client.eraseEvents('invoice', 'all', name)));
+  expect((await patiently(() => client.readStream('invoice').toArray()))[0]?.json()).toEqual({ name: null, cents: 1 });
+  expect(await session.read('SELECT version FROM format WHERE id = 0', [])).toMatchObject([
+    { version: FIELDS_VERSION },
+  ]);
   expect((await patiently(() => client.readStream('orders').toArray())).map(({ erased }) => erased)).not.toContain(
     false,
   );

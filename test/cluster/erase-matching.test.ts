@@ -76,7 +76,10 @@ it('leaves neither the content nor the selector in any file or log', async () =>
   const environment = { GRAVEYAR_USERNAME: ADMIN.username, GRAVEYAR_PASSWORD: ADMIN.password };
   expect(await runInProcess(command, [], environment)).toMatchObject({ code: 0 });
 
-  const repeated = await client.eraseMatching({ tag }, { reason: 'request 1', wait: true });
+  const repeated = await client.eraseMatching(
+    { tag },
+    { reason: 'request 1', wait: true, accept: ['projection:first'] },
+  );
   expect(repeated).toMatchObject({ events: 0, erasure: { archive: { done: true }, projectionsToReset: ['first'] } });
   // Running members would replace files during the search. A kill gives them no time to clean up.
   await cluster.stop();

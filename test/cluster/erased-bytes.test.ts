@@ -2,7 +2,9 @@
 // when one of them was down when its events were erased.
 import { randomBytes, randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
+import { untilReclaimed } from '../support/deep/deep-cluster.ts';
 import { filesWith } from '../support/files-with.ts';
+import { nth } from '../support/nth.ts';
 import { clusterForEachTest } from '../support/processes/cluster-for-each-test.ts';
 import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
 
@@ -32,5 +34,19 @@ describe('erasing', () => {
     await absent?.start();
     await client.untilErased(position, { signal: AbortSignal.timeout(120_000) });
     expect(await filesWith(path, markers)).toEqual([]);
+  }, 300_000);
+
+  it('by a tag leaves no byte on a member that was down while the others reclaimed the events', async () => {
+    const client = cluster.client();
+    const data = randomBytes(12).toString('hex');
+    await client.append('cart', [{ type: 't', data, tags: ['ann'] }]);
+    const absent = nth(cluster.nodes, 0);
+    await expect.poll(() => filesWith(absent.dataDirectory, [data])).not.toEqual([]);
+    await absent.kill();
+    await untilReclaimed(cluster.nodes.slice(1), 1, () => client.deleteStream('cart'));
+    const { position, streamIds } = await client.eraseMatching({ tag: 'ann' }, { reason: 'asked' });
+    await absent.start();
+    await client.untilErased(position, { signal: AbortSignal.timeout(120_000) });
+    expect([streamIds, await filesWith(path, [data])]).toEqual([[], []]);
   }, 300_000);
 });

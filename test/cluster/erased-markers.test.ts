@@ -15,6 +15,7 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const FIXED: readonly (readonly [string, Story])[] = [
   ['a tag', { way: 'tag' }],
+  ['the fields of a large record', { size: 'large', isIndexed: true, way: 'fields' }],
   ['a blob while clients read', { size: 'blob', way: 'all', meanwhile: 'reads' }],
   ['a reclaimed large record', { size: 'large', isIndexed: true, removal: 'truncate', way: 'old' }],
   ['a forgotten event', { isIndexed: true, removal: 'forget', way: 'all' }],

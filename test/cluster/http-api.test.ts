@@ -49,7 +49,10 @@ async function useAccounts(api: ApiClient): Promise<void> {
   const ann = api.with({ authorization: `Bearer ${secret}` });
   expect(await ann.ok('GET /me')).toMatchObject({ user: 'ann', by: 'token', grants: [{ streams: 'orders-*' }] });
   expect(await ann.failure('POST /streams/orders-1/events', ORDER)).toMatch(/^403 PERMISSION_DENIED/);
-  await api.ok('PUT /default-acl', { stream: '$settings', document: '{"$userStreamAcl":{"$r":"auditors"}}' });
+  await api.ok('PUT /default-acl', {
+    stream: '$settings',
+    document: '{"$userStreamAcl":{"$r":"auditors","$w":[],"$d":[],"$mr":[],"$mw":[]}}',
+  });
   expect((await api.send('GET /roles')).text).toContain('auditors');
   await api.ok('DELETE /default-acl');
   expect((await api.send('GET /roles')).text).not.toContain('auditors');
@@ -85,6 +88,12 @@ async function steer(api: ApiClient): Promise<void> {
   expect(await api.ok('GET /groups/g')).toMatchObject({ group: { stopped: true } });
   expect(await api.ok('POST /groups/g/seek', { end: true })).toMatchObject({ after: 1, parkedKept: 2 });
   await api.ok('POST /groups/g/start');
+
+  const filterOf = (...types: string[]) => ({ filter: { query: { items: [{ types }] } } });
+  await api.ok('POST /groups', { name: 'growing', source: { all: filterOf('a') } });
+  await api.ok('POST /groups/growing/types', filterOf('a', 'b'));
+  expect(await api.ok('GET /groups/growing')).toMatchObject({ group: { source: { all: filterOf('a', 'b') } } });
+  await api.ok('DELETE /groups/growing');
 }
 
 async function useIndexes(api: ApiClient): Promise<void> {
@@ -123,6 +132,10 @@ async function useProjections(api: ApiClient): Promise<void> {
   expect(await api.ok(`GET /projections/p/state?atLeast=${lastPosition}`)).toMatchObject({ state: 10 });
   expect(await api.ok('GET /projections/p/partitions')).toEqual({ partitions: [''], nextPageToken: '' });
   expect(await api.ok('GET /projections')).toMatchObject({ projections: [{ name: 'p', status: 'running' }] });
+  for (const version of [2, 1]) {
+    const deployed = await api.ok('POST /projections/p/ensure', { script: projection.script, version });
+    expect(deployed).toEqual({ deployedVersion: 2 });
+  }
   await api.ok('DELETE /projections/p');
 }
 
@@ -192,7 +205,7 @@ it('serves every route on a follower, and live events go on at another member wh
   expect(await api.ok('POST /groups/g/parked/replay', { selection: { ids: [parked.events[0]?.id] } })).toEqual({
     count: 1,
   });
-  expect(await api.ok('POST /groups/g/parked/discard')).toEqual({ count: 1 });
+  expect(await api.ok('POST /groups/g/parked/discard', { selection: { all: true } })).toEqual({ count: 1 });
   expect(await api.ok('GET /groups')).toMatchObject({
     groups: [{ settings: { strategy: 'round-robin', retriesMax: 0 } }],
   });

@@ -151,6 +151,9 @@ describe('installed from the tarball', () => {
     onTestFinished(() => proxy.stop());
     const asked = new Promise<string>((resolve) => (proxy.fault = (_, path) => (resolve(path), 'refuse')));
     const env = { ...shell, ...S3_ENVIRONMENT, AZURE_STORAGE_KEY: 'a2V5' };
+    // A new store would wait for the target, so the second server opens the directory of the first.
+    await (await serve(command, env)).stop();
+    servers -= 1;
     await serve(command, env, '--archive-to', `${scheme}://shop/backups?endpoint=${proxy.endpoint}`);
     expect(await asked).toContain('backups');
   });

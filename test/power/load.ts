@@ -63,7 +63,7 @@ export class Load implements AsyncDisposable {
     }
     let after: number | 'end' = 'end';
     repeat(async () => {
-      for await (const event of client.subscribe({ after }, { signal })) {
+      for await (const event of client.subscribe({ after }, { signal, store: 'any' })) {
         this.knowledge.saw(event);
         after = event.position;
       }

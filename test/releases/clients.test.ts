@@ -69,9 +69,7 @@ const USES: readonly (readonly [name: string, use: Use, result: string])[] = [
     'bc',
   ],
   ['Sets in a query', querying((tag) => ({ types: new Set(['c']), tags: new Set([tag]) })), 'c'],
-  ['own keys in a query', querying((tag) => ({ tags: [tag], label: 'seat', tagCount: 1 })), 'c'],
   ['null as start and filter', following({ after: null, filter: null }), 'a'],
-  ['own keys in a target', following({ after: 0, name: 'mailer', position: 7 }), 'b'],
   ['the page size 0', listing({ pageSize: 0 }), 'true'],
   ['null in a listing', listing({ prefix: null, pageSize: null, pageToken: null }), 'true'],
   ['an unlimited session', inSession({ window: Infinity, queue: Infinity }), '3'],
@@ -133,13 +131,34 @@ describe.each([
 
     expect(types(await client.readStream(stream, { direction: 'backwards' }).toArray())).toBe('edcba');
     expect(types(await client.readAll({ filter: { kind: 'query', query } }).toArray())).toBe('d');
-    expect(types(await take(client.subscribe({ stream, after: 2 }), 2))).toBe('de');
+    expect(
+      types(await take(client.subscribe({ stream, after: 2 }, version === 'today' ? { store: 'any' } : {}), 2)),
+    ).toBe('de');
     expect(await Array.fromAsync(client.listStreams({ prefix: stream }))).toMatchObject([{ lastRevision: 4 }]);
     await expect(client.append(stream, ABC, { expectedVersion: 0 })).rejects.toThrow(sdk.WrongExpectedVersionError);
     await expect(client.transaction([part], { condition: { query } })).rejects.toThrow(sdk.AppendConditionFailedError);
     await expect(client.readStream('missing').toArray()).rejects.toThrow(sdk.StreamNotFoundError);
     await expect(client.append('', ABC)).rejects.toThrow(sdk.InvalidArgumentError);
   });
+
+  if (version === 'today')
+    it('append with a condition', async () => {
+      const options = { condition: { query: { items: [{ types: ['taken'] }] } } };
+      await client.append('first', [{ type: 'taken' }], options);
+      await expect(client.append('second', ABC, options)).rejects.toThrow(sdk.AppendConditionFailedError);
+    });
+
+  if (version === 'today')
+    it('discard all parked events only if they say so', async () => {
+      const name = 'everything';
+      await client.append(name, ABC);
+      await client.groups.create(name, { stream: name, settings: { retriesMax: 0 } });
+      const failing = client.consume(name, () => Promise.reject(new Error('down')));
+      await expect.poll(() => client.groups.get(name)).toMatchObject({ parked: 3 });
+      await failing.stop();
+      await expect(client.groups.discard(name)).rejects.toThrow('selection: is empty');
+      expect(await client.groups.discard(name, { all: true })).toBe(3);
+    });
 
   it('send many requests in sessions and shared calls', async () => {
     const streams = Array.from({ length: 20 }, (_, at) => `many-${at}`);
@@ -177,8 +196,11 @@ describe.each([
     await client.setStreamMetadata(stream, { maxCount: 3, forgetRemovedIds: true });
     expect((await client.streamMetadata(stream)).metadata).toMatchObject({ forgetRemovedIds: true });
     await client.eraseEvents(stream, [1], { reason: 'request 12' });
-    const erased = await client.eraseMatching({ tag: 'person:7' }, { reason: 'request 13', wait: true });
-    expect(erased).toMatchObject({ events: 1, streamIds: [stream], erasure: { done: true } });
+    const erased = await client.eraseMatching({ tag: 'person:7' }, { reason: 'request 13' });
+    expect(erased).toMatchObject({ events: 1, streamIds: [stream] });
+    const waiting = client.untilErased(erased.position);
+    if (serving === TODAY) expect(await waiting).toMatchObject({ done: true });
+    else await expect(waiting).rejects.toThrow('a release before 0.9.0');
     expect((await client.readStream(stream).toArray()).map((event) => event.erased)).toEqual([true, false, true]);
     const { warnings } = await client.eraseMatching({ tag: 'nobody' }, { dryRun: true });
     expect(warnings.filter((warning) => warning.startsWith('no event matches'))).toHaveLength(1);
@@ -226,7 +248,7 @@ describe.each([
     const name = 'parked';
     const { groups } = client;
     await client.append(name, [...ABC, { type: 'd' }, { type: 'e' }]);
-    await groups.create(name, { stream: name, settings: { retriesMax: 0 } });
+    await groups.create(name, { stream: name, settings: { retriesMax: 0, parkedPolicy: 'continue' } });
     const failing = client.consume(name, () => Promise.reject(new Error('down')));
     await expect.poll(() => groups.get(name)).toMatchObject({ parked: 5 });
     await failing.stop();
@@ -287,7 +309,9 @@ describe.each([
     expect((await run('export - --stream-prefix cli')).stdout).toBe(lines);
     expect((await run('streams --prefix cli')).stdout).toContain('cli');
     expect((await run('cluster status')).stdout).toContain('leader');
-    expect((await run('erase --tag payer --reason request --yes --wait')).stdout).toContain('erased: 1 event');
+    // A wait fails with an older server.
+    const wait = serving === TODAY ? ' --wait' : '';
+    expect((await run(`erase --tag payer --reason request --yes${wait}`)).stdout).toContain('erased: 1 event');
     await run('export FOLDER/parquet --format parquet');
     await run('backup create --to FOLDER/backup');
   });

@@ -50,7 +50,8 @@ function withRelease<T>(dataDirectory: string, work: (client: GraveyarClient) =>
 async function eraseWithRelease(dataDirectory: string, streamId: string, tag: string): Promise<number> {
   const position = await withRelease(dataDirectory, async (client) => {
     const asked = await client.eraseEvents(streamId, 'all', { reason: 'asked' });
-    await client.untilErased(asked);
+    // Today's wait fails with such a server, because its erasures reach less.
+    await eventually('the erasure', async () => (await client.cluster.erasure(asked)).done);
     return asked;
   });
   expect(filesWithTag(dataDirectory, tag)).toContainEqual(expect.stringMatching(/\.sst$/));

@@ -54,6 +54,8 @@ it('the last release continues and erases a state whose earlier versions are for
   expect(await switchTo(checkOutRelease(LAST_RELEASE).main)).toBeLessThan(withStubs);
 
   await count(STATES + 1);
-  await client.untilErased(await client.eraseEvents('cart-1', [0], { reason: 'request' }));
+  const position = await client.eraseEvents('cart-1', [0], { reason: 'request' });
+  // A wait fails with an older server.
+  await expect.poll(async () => (await client.cluster.erasure(position)).done, { timeout: 120_000 }).toBe(true);
   expect(node.process?.log.filter(({ level }) => level === 'error')).toEqual([]);
 });

@@ -76,6 +76,7 @@ const FILES: Record<string, readonly [lines: string[], flags: string, later?: st
   "a table with a schema's version": [
     rows('stream,type,Revision,id', ({ n }) => `a,t,${[2, 3, 2, 1][n - 1]},${String(n).repeat(32)}`),
     '--ignore-other-columns',
+    '--ignore-revisions',
   ],
   'lines with ids, links and times': [
     jsonLines(({ n, at }) => {

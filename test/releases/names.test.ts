@@ -35,9 +35,16 @@ const REMOVED = {
     'ProjectionOptions',
     'TypedClient.projection',
     'limits.projections',
+    ...['FilterInput', 'SummaryOptions.filter'].flatMap((owner) =>
+      ['isCategory', 'isWholeId', 'moreLookAheads', 'showsTombstones'].map((key) => `${owner}.${key}`),
+    ),
   ],
   proto: ['Cluster/Found', 'FoundRequest', 'FoundResponse'],
-  served: ['graveyar_background_failures_total{task="check for older members"}', 'graveyar_store_log_records_total'],
+  served: [
+    'graveyar_hidden_matches_ignored_total',
+    'graveyar_background_failures_total{task="check for older members"}',
+    'graveyar_store_log_records_total',
+  ],
 };
 
 async function operatorMetricNames(root: string): Promise<string[]> {

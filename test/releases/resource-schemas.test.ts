@@ -23,6 +23,11 @@ const FILES = 'charts/graveyar-db-operator/files';
 const SKIPPED = new Set(['description', 'properties', 'items', 'additionalProperties', 'x-kubernetes-validations']);
 /** The first release allowed negative requests and limits, with which no pod can be created. */
 const FIRST_RELEASE_ONLY = ['requests', 'limits'].map((name) => `.v1alpha1.spec.resources.${name}[]: minimum`);
+/**
+ * A new cluster is secure by default. The API server has written the earlier default into each
+ * resource of the later releases, so those keep their mode.
+ */
+const LATER_RELEASES = ['security', 'security.mode'].map((name) => `.v1alpha1.spec.${name}: default`);
 
 function schemaOf(root: string, file: string): Schema {
   const { spec } = JSON.parse(readFileSync(join(root, FILES, file), 'utf8')) as Definition;
@@ -60,7 +65,7 @@ it.each(RELEASES)('every value that the schemas of %s allowed is still allowed',
   const files = globSync('graveyar*.json', { cwd: join(root, FILES) });
   expect(files).toContain('graveyarclusters.json');
   const found = files.flatMap((file) => narrowings(schemaOf(root, file), schemaOf(ROOT, file)));
-  expect(found).toEqual(release === RELEASES[0] ? FIRST_RELEASE_ONLY : []);
+  expect(found).toEqual(release === RELEASES[0] ? FIRST_RELEASE_ONLY : LATER_RELEASES);
 });
 
 it('the comparison finds what the first release would prune or refuse', () => {

@@ -18,6 +18,8 @@ export interface Operation {
 /** Each hook runs for all features, in their order, before the next hook. */
 export interface Feature {
   readonly operations: Readonly<Record<string, Operation>>;
+  /** Ends what a restore could not cope with, while the servers still run. */
+  beforeRestore?(): Promise<void>;
   /** Stops what cannot go on through a restore. */
   interrupt?(): void;
   /** Takes the manual's steps after a restore. */

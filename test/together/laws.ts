@@ -26,10 +26,6 @@ export function kindOf({ law, place }: Violation): string {
 
 /** For each rule, its page below `docs`, and its words there. */
 export const RULES = {
-  'a tag does not find removed events': [
-    'applications/deleting.md',
-    'A tag or value does not find a stream whose matching events are all removed',
-  ],
   'an erasure names each copy': ['applications/deleting.md', 'Erase both revisions'],
   'an undo says which projections to reset': ['operating/restore.md', 'It names the streams, limits, projections'],
   'a tombstone is not undone': ['operating/restore.md', 'A tombstoned name can never be used again'],
@@ -44,12 +40,9 @@ export const RULES = {
   ],
   'a read model is rebuilt after a restore': ['applications/read-models.md', 'reject with a `StoreChangedError`'],
   'a restored webhook waits': ['applications/consumer-groups/webhooks.md', 'A restored or forked store does not push'],
-  'hidden events are skipped for good': ['operating/security.md', 'It skips all other events for good'],
+  'hidden events are skipped for good': ['operating/security.md', 'It skips the other events, until you seek back'],
   'a deleted stream forgets its ids': ['operating/copying.md', 'has forgotten its ids'],
-  'an export does not resume in another history': [
-    'operating/copying.md',
-    'If a restore has lost exported events, `--resume` fails',
-  ],
+  'an export does not resume in another history': ['operating/copying.md', 'or if a restore has lost exported events'],
 } as const;
 
 export type Rule = keyof typeof RULES;

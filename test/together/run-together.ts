@@ -9,6 +9,10 @@ import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
 import { drawSeed } from '../support/runs.ts';
 import { DIRECT_IMPORTS, shareCompileCache } from '../tooling/compile-cache.ts';
 import { ROOT } from '../tooling/source-tree.ts';
+import type { Condition } from './conditions/condition.ts';
+import { startCassandra } from './conditions/cql.ts';
+import { jumpingClock } from './conditions/jumping-clock.ts';
+import { smallDisk } from './conditions/small-disk.ts';
 import { kindOf } from './laws.ts';
 import type { Rule } from './laws.ts';
 import { Pairs } from './pairs.ts';
@@ -17,6 +21,7 @@ import { playStory } from './story.ts';
 
 const USAGE = `usage: npm run test:together -- [--seed NUMBER] [--members 1|3]
   [--minutes NUMBER]         begins new stories for so long; by default, it plays one
+  [--condition NAME]         small-disk, jumping-clock or cql; each has three members
   [--steps NUMBER,…]         plays only these steps
   [--without OPERATION,…]    the default is none
   [--all-pairs]              fails if two operations have not met even in twice that time
@@ -38,6 +43,7 @@ const { values } = parseArgs({
     seed: { type: 'string', default: String(drawSeed()) },
     members: { type: 'string', default: '1' },
     minutes: { type: 'string', default: '0' },
+    condition: { type: 'string' },
     steps: { type: 'string' },
     without: { type: 'string', default: '' },
     'all-pairs': { type: 'boolean', default: false },
@@ -50,16 +56,23 @@ const { root, sdk } =
   values.release === undefined
     ? { root: ROOT, sdk: join(ROOT, 'src/client/index.ts') }
     : checkOutRelease(RELEASES.find((name) => name === values.release) ?? refuse());
+const CONDITIONS: Readonly<Record<string, () => Condition | Promise<Condition>>> = {
+  'small-disk': () => smallDisk,
+  'jumping-clock': () => jumpingClock,
+  cql: startCassandra,
+};
+const condition = values.condition === undefined ? undefined : await (CONDITIONS[values.condition] ?? refuse)();
 const common = {
+  condition,
   product: { root, sdk: (await import(sdk)) as typeof Sdk },
-  members: wholeNumber(values.members),
+  members: condition === undefined ? wholeNumber(values.members) : 3,
   without: values.without.split(','),
   steps: values.steps?.split(',').map(wholeNumber),
 };
 const firstSeed = wholeNumber(values.seed);
 const [millis, shrinkMillis] = [wholeNumber(values.minutes) * 60_000, wholeNumber(values['shrink-minutes']) * 60_000];
 const flags = [
-  `--members ${common.members}`,
+  condition === undefined ? `--members ${common.members}` : `--condition ${values.condition}`,
   ...(values.release === undefined ? [] : [`--release ${values.release}`]),
   ...(values.without === '' ? [] : [`--without '${values.without}'`]),
 ].join(' ');
@@ -97,6 +110,8 @@ do {
     console.log(describeFailure(`--seed ${seed} ${flags}`, shortest));
   }
 } while (performance.now() < (values['all-pairs'] && pairs.missing().length > 0 ? 2 * millis : millis));
+
+await condition?.close?.();
 
 const missing = pairs.missing();
 const met = {

@@ -10,6 +10,8 @@ import { nth } from '../support/nth.ts';
 import { ClusterNode } from '../support/processes/cluster-processes.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { runCli } from '../support/run-cli.ts';
+import { SOUND_SITE } from './conditions/condition.ts';
+import type { Condition, Site } from './conditions/condition.ts';
 
 /** The server, the commands and the SDK of this checkout, or of a release. */
 export interface Product {
@@ -20,10 +22,11 @@ export interface Product {
 export type CommandResult = Awaited<ReturnType<typeof runCli>>;
 
 const PASSWORD = 'a-made-up-password';
+/** Credentials are checked against the latest clock while members disagree. */
+export const TOKEN_MILLIS = 365 * 86_400_000;
 const FLAGS = [
   '--memory-limit=1GiB',
   '--segment-size=1MiB',
-  '--disk-reserve=0',
   '--grace-period=200ms',
   '--authentication',
   '--webhook-allow=localhost',
@@ -36,6 +39,7 @@ export class Servers {
   readonly archive: string;
   /** The client of the administrator. */
   readonly admin: Sdk.GraveyarClient;
+  readonly site: Site;
   readonly #product: Product;
   readonly #directory: string;
   readonly #clients: Sdk.GraveyarClient[] = [];
@@ -43,7 +47,8 @@ export class Servers {
   #token = '';
   #membership: (name: string) => readonly string[];
 
-  private constructor(product: Product, directory: string, ports: readonly number[]) {
+  private constructor(product: Product, directory: string, ports: readonly number[], site: Site) {
+    this.site = site;
     this.#product = product;
     this.#directory = directory;
     this.disks = join(directory, 'disks');
@@ -55,29 +60,32 @@ export class Servers {
     ];
     this.nodes = Array.from({ length: ports.length / 2 }, (_, at) => {
       const name = `node-${at + 1}`;
-      const flags = (): string[] => [...FLAGS, ...files, ...this.#membership(name)];
-      const node = new ClusterNode(name, [nth(ports, 2 * at), nth(ports, 2 * at + 1)], join(this.disks, name), flags);
+      const flags = (): string[] => [...FLAGS, ...files, ...site.flags(), ...this.#membership(name)];
+      const own = [nth(ports, 2 * at), nth(ports, 2 * at + 1)] as const;
+      const node = new ClusterNode(name, own, join(this.disks, name), flags, site.environment);
+      node.hasPeers = site.newKeyspace === undefined;
       node.main = join(product.root, 'src', 'main.ts');
       return node;
     });
     const members = this.nodes.map(({ name, peerAddress }) => `${name}=${peerAddress}`).join();
-    this.#membership = () => (this.nodes.length === 1 ? [] : [`--initial-members=${members}`]);
+    this.#membership = () => (this.nodes.length === 1 || site.newKeyspace ? [] : [`--initial-members=${members}`]);
     this.admin = this.client(() => ({ token: this.#token }));
   }
 
   /** Prepares `members` servers below `directory`. */
-  static async prepare(product: Product, directory: string, members: number): Promise<Servers> {
+  static async prepare(product: Product, directory: string, members: number, condition?: Condition): Promise<Servers> {
     await mkdir(join(directory, 'disks'), { recursive: true });
     await writeFile(join(directory, 'password'), PASSWORD, { mode: 0o600 });
     await writeFile(join(directory, 'key'), 'ab'.repeat(32), { mode: 0o600 });
-    return new Servers(product, directory, await freePorts(2 * members));
+    const site = (await condition?.site(join(directory, 'disks'))) ?? SOUND_SITE;
+    return new Servers(product, directory, await freePorts(2 * members), site);
   }
 
   /** Starts the empty store. */
   async start(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.start()));
     const first = this.client({ username: 'admin', password: PASSWORD });
-    this.#token = (await first.access.createToken('admin')).secret;
+    this.#token = (await first.access.createToken('admin', { validMillis: TOKEN_MILLIS })).secret;
   }
 
   /** Creates a client, which `stop` closes. */
@@ -108,12 +116,21 @@ export class Servers {
   async restore(position: number): Promise<void> {
     await this.run('backup', 'create', '--to', this.archive);
     await Promise.all(this.nodes.map((node) => node.kill()));
-    await Promise.all(this.nodes.map(({ dataDirectory }) => rm(dataDirectory, { recursive: true })));
+    const keyspace = await this.site.newKeyspace?.();
+    // A data directory may be a mount.
+    for (const { dataDirectory } of keyspace === undefined ? this.nodes : [])
+      for (const name of await readdir(dataDirectory)) await rm(join(dataDirectory, name), { recursive: true });
     const oldLineages = await readdir(this.archive);
     const first = nth(this.nodes, 0);
     const point = ['--to-position', String(position)];
-    await this.run('backup', 'restore', '--from', this.archive, '--into', first.dataDirectory, ...point);
+    await this.run('backup', 'restore', '--from', this.archive, '--into', keyspace ?? first.dataDirectory, ...point);
     await Promise.all(oldLineages.map((name) => rm(join(this.archive, name), { recursive: true })));
+    await (keyspace === undefined ? this.#regrow() : Promise.all(this.nodes.map((node) => node.start())));
+  }
+
+  /** Starts the restored member, and adds the others. */
+  async #regrow(): Promise<void> {
+    const first = nth(this.nodes, 0);
     const tokenOf = (name: string): string => join(this.#directory, `${name}.token`);
     this.#membership = (name) =>
       name === first.name ? [] : [`--join=${first.peerAddress}`, `--join-token-file=${tokenOf(name)}`];
@@ -135,6 +152,7 @@ export class Servers {
   async stop(): Promise<void> {
     for (const client of this.#clients) client.close();
     await Promise.all(this.nodes.map((node) => node.kill()));
+    await this.site.close?.();
   }
 
   async #join(node: ClusterNode, tokenFile: string): Promise<void> {

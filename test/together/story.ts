@@ -7,6 +7,7 @@ import { nth } from '../support/nth.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { within } from '../support/within.ts';
+import type { Condition } from './conditions/condition.ts';
 import type { Feature, Operation } from './feature.ts';
 import { access } from './features/access.ts';
 import { appends } from './features/appends.ts';
@@ -21,6 +22,7 @@ import { projections } from './features/projections.ts';
 import { readModels } from './features/read-models.ts';
 import { removals } from './features/removals.ts';
 import { undos } from './features/undos.ts';
+import { versions } from './features/versions.ts';
 import { kindOf } from './laws.ts';
 import type { Rule, Violation } from './laws.ts';
 import { Servers } from './servers.ts';
@@ -31,7 +33,9 @@ import { World } from './world.ts';
 async function featuresOf(world: World): Promise<Feature[]> {
   const rights = await access(world);
   const all: Feature[] = [];
+  const condition = world.servers.site.feature?.(world);
   all.push(
+    ...(condition === undefined ? [] : [condition]),
     projections(world),
     removals(world),
     appends(world),
@@ -40,6 +44,7 @@ async function featuresOf(world: World): Promise<Feature[]> {
     handlers(world),
     readModels(world),
     indexes(world),
+    versions(world),
     await deliveries(world, rights),
     imports(world, rights),
     undos(world),
@@ -56,6 +61,7 @@ const CHECK = 'check';
 export interface StoryOptions {
   readonly product: Product;
   readonly members: number;
+  readonly condition?: Condition | undefined;
   readonly seed: number;
   /** The operations that are left out. */
   readonly without: readonly string[];
@@ -122,7 +128,7 @@ async function check(features: readonly Feature[]): Promise<string> {
 /** Rejects only if the test itself cannot run. */
 export async function playStory(options: StoryOptions): Promise<Outcome> {
   const directory = await temporaryDirectory();
-  const servers = await Servers.prepare(options.product, directory.path, options.members);
+  const servers = await Servers.prepare(options.product, directory.path, options.members, options.condition);
   const world = new World(options.product, servers, directory.path);
   let features: Feature[] = [];
   try {

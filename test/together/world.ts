@@ -35,6 +35,8 @@ export class World {
   readonly directory: string;
   /** The stream and the person of each marker. */
   readonly markers = new Map<string, { readonly stream: string; readonly person: string }>();
+  /** The markers that are in custom metadata, which has no tags. */
+  readonly inMetadata = new Set<string>();
   /** The markers whose events were erased. */
   readonly forgotten = new Set<string>();
   /** For each stream, how often it has been deleted. */

@@ -87,7 +87,7 @@ async function parkAll(): Promise<void> {
     void session.append(`order-${n % streams}`, [{ type: 'placed', data: { n, text } }]);
   }
   await session.close();
-  await client.groups.create('g', { settings: { retriesMax: 0 } });
+  await client.groups.create('g', { settings: { retriesMax: 0, parkedPolicy: 'continue' } });
   const failure = new Error('the database is down');
   const worker = client.consume('g', () => Promise.reject(failure), { ...WORKER, onError: () => ({ action: 'park' }) });
   const isParked = async (): Promise<boolean> =>

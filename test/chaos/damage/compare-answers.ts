@@ -2,13 +2,14 @@
  * Reads everything from a damaged member, so that it meets its damage, and judges its answers by
  * those that a healthy member gives before and afterwards.
  *
- * Events are appended, removed and erased meanwhile. But an event and its content each appear once
- * and vanish once. So the damaged member must have what the healthy one had both times, and nothing
- * that had vanished before.
+ * Events are appended, removed and erased meanwhile. But an event, its whole content, and the part
+ * that an erasure of fields keeps, each appear once and vanish once. So the damaged member must have
+ * what the healthy one had both times, and nothing that had vanished before.
  */
 import { crc32 } from 'node:zlib';
 import { GraveyarClient, StreamNotFoundError, StreamTombstonedError } from '../../../src/client/index.ts';
 import type { RecordedEvent } from '../../../src/client/index.ts';
+import { withoutSecret } from '../../support/client/mortal-streams.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Member } from '../member.ts';
 
@@ -53,11 +54,21 @@ export async function compareAnswers(
 }
 
 function addFacts(facts: Facts, read: string, events: readonly RecordedEvent[]): void {
-  for (const { position, streamId, revision, id, type, createdAt, erased, data, metadata, tags } of events) {
+  for (const content of events) {
+    const { position, streamId, revision, id, type, createdAt, erased, erasedFields } = content;
     const event = `${revision}@${streamId} at ${position} (${id}, ${type}, ${createdAt}) in a read of ${read}`;
     facts.set(event, position);
-    if (!erased) facts.set(`the content ${crc32(data)} ${crc32(metadata)} ${tags.join()} of ${event}`, position);
+    if (erased) continue;
+    facts.set(
+      `the kept part ${digest({ ...withoutSecret(content), metadata: content.metadata })} of ${event}`,
+      position,
+    );
+    if (erasedFields === undefined) facts.set(`the content ${digest(content)} of ${event}`, position);
   }
+}
+
+function digest({ data, metadata, tags }: Pick<RecordedEvent, 'data' | 'metadata' | 'tags'>): string {
+  return `${crc32(data)} ${crc32(metadata)} ${tags.join()}`;
 }
 
 function noEvents(error: unknown): [] {

@@ -40,9 +40,11 @@ export async function examine(member: Member, healthy: Member, random: SeededRan
 export async function readEverything(member: Member, healthy: Member, random: SeededRandom): Promise<Finding> {
   const over = new AbortController();
   let finding: Finding = { outcome: 'served', detail: '' };
+  let status: Awaited<ReturnType<typeof statusOf>> = null;
   const isDecided = async (): Promise<boolean> => {
     if (over.signal.aborted) return true;
-    const quarantine = (await statusOf(member))?.quarantine ?? null;
+    status = await statusOf(member);
+    const quarantine = status?.quarantine ?? null;
     if (quarantine !== null) finding = { outcome: 'quarantined', detail: quarantine };
     else if (!member.isRunning) finding = { outcome: 'refused', detail: member.lastWords };
     return finding.outcome !== 'served';
@@ -53,6 +55,9 @@ export async function readEverything(member: Member, healthy: Member, random: Se
       eventually(`the damaged ${member.name} to serve, end or be quarantined`, isDecided, EXAMINE_MILLIS),
     ]);
     return finding;
+  } catch (cause) {
+    const state = `its status: ${JSON.stringify(status)}; its last words: ${member.lastWords}`;
+    throw new Error(`${String(cause)}; ${state}; those of ${healthy.name}: ${healthy.lastWords}`, { cause });
   } finally {
     over.abort();
   }

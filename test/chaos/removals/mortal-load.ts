@@ -46,7 +46,7 @@ export async function runMortalLoad({ addresses, seed, streams, signal, stored }
   const servers = addresses.map((address) => new GraveyarClient(address, { ...CALL, discover: false }));
   const appended: string[] = [];
   const access = accessOf(client, () => random.pick(servers) ?? client, appended);
-  const mortals = new MortalStreams({ ...access, stored }, random);
+  const mortals = new MortalStreams({ ...access, stored, erasesFields: true }, random);
   const repeat = async (work: () => Promise<void>, rest: () => Promise<void>): Promise<void> => {
     await rest();
     while (!signal.aborted) {
@@ -95,7 +95,11 @@ function accessOf(
 }
 
 function kill(client: GraveyarClient, stream: string, death: Death): Promise<number> {
-  if (death.kind === 'erase') return client.eraseEvents(stream, [[death.from, death.to]], { reason: 'chaos' });
+  if (death.kind === 'erase') {
+    // The events may be removed, so that no check can see their fields.
+    const only = death.fields && { fields: { optional: death.fields } };
+    return client.eraseEvents(stream, [[death.from, death.to]], { reason: 'chaos', ...only });
+  }
   if (death.kind === 'truncate') return client.setStreamMetadata(stream, { truncateBefore: death.before });
   return client.deleteStream(stream, { expectedVersion: death.last, tombstone: death.kind === 'tombstone' });
 }

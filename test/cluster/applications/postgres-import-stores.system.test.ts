@@ -138,9 +138,10 @@ it('moves Axon, although row numbers and clocks contradict the order of a stream
     `
     create table domain_event_entry as select n::bigint as global_index, gen_random_uuid()::varchar as event_identifier,
       stream as aggregate_identifier, version::bigint as sequence_number, type, 'x.Event' as payload_type, payload_revision,
-      '2020-01-0' || day || 'T00:00:00.123456789Z' as time_stamp, lo_from_bytea(0, ('{"n":' || n || '}')::bytea) as payload,
+      '2020-01-0' || day || ':00.123456789Z' as time_stamp, lo_from_bytea(0, ('{"n":' || n || '}')::bytea) as payload,
       lo_from_bytea(0, '{"traceId":"t"}') as meta_data
-    from (values (51, 'a', 0, 1, 'Cart', null), (1, 'a', 1, 4, 'Cart', '2'), (52, 'a', 2, 3, 'Cart', null), (2, 'b', 0, 2, null, null))
+    from (values (51, 'a', 0, '1T00:00', 'Cart', null), (1, 'a', 1, '4T00:00', 'Cart', '2'), (52, 'a', 2, '3T23:30', 'Cart', null),
+      (2, 'b', 0, '2T00:00', null, null))
       e (n, stream, version, day, type, payload_revision)`,
   );
   const metadata = { traceId: 't' };

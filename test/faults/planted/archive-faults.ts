@@ -71,7 +71,7 @@ export const ARCHIVE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'trial-erases-in-original',
     mistake: 'any lineage may erase in one that was retired in favour of another',
-    find: '&& (await relative.io.lines(mark)).has(own)',
+    find: '|| !(await relative.io.lines(mark)).has(folderOf(manifest.lineage))',
     replace: '',
     caughtBy: { scenario: 'a trial copy spares other archives' },
   },

@@ -19,6 +19,20 @@ export const CLOCK_FAULTS: readonly PlantedFault[] = [
     caughtBy: { file: 'unit/lib/checked-clock.test.ts', test: 'beside a wrong one' },
   },
   {
+    name: 'unconfirmed-clock-dates-events',
+    mistake: 'a leader that only one voter contradicts gives events its own, later time',
+    find: 'return Math.min(micros, Math.max(last, doubt.earliest));',
+    replace: 'return micros;',
+    caughtBy: { file: 'cluster/wrong-clock.test.ts', test: 'leader whose clock is 10 days off' },
+  },
+  {
+    name: 'doubted-event-is-early',
+    mistake: 'the delay of an event that got an old time counts from that time',
+    find: 'return begin === undefined ? until : begin - 1;',
+    replace: 'return until;',
+    caughtBy: { file: 'cluster/wrong-clock.test.ts', test: 'follower whose clock' },
+  },
+  {
     name: 'fast-clock-deletes-tokens',
     mistake: 'a new token deletes the tokens that look expired',
     find: '.slice(0, 1 - max);',

@@ -48,4 +48,18 @@ export const INDEX_FAULTS: readonly PlantedFault[] = [
     replace: '',
     caughtBy,
   },
+  {
+    name: 'erased-field-takes-all-entries',
+    mistake: 'an erasure of one field takes the entries of the other fields too',
+    find: 'kept.add(record, ordinal, position);',
+    replace: '',
+    caughtBy,
+  },
+  {
+    name: 'fields-become-the-whole-event',
+    mistake: 'the erasure that follows those of the snapshots forgets its fields',
+    find: 'erase(streamId, erasure.ranges, eraser, erasure.fields)',
+    replace: 'erase(streamId, erasure.ranges, eraser)',
+    caughtBy: { file: 'contract/erase-fields.slow.test.ts', test: 'its snapshots lose the name' },
+  },
 ];

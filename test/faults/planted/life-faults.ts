@@ -37,9 +37,11 @@ export const LIFE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'erased-tag-in-tombstone',
     mistake: "an erasure also deletes the tag's key of format 1, which writes the tag's text",
-    find: 'if (!keysLeft.has(keyText(key))) batch.delete(key);',
+    find: 'terms.dropTagsOf(left);',
     // The key of format 1 differs from that of a type only in its first byte.
-    replace: 'if (!keysLeft.has(keyText(key))) batch.delete(key); batch.delete(typeKey(tag, position).with(0, 0x08));',
+    replace: `terms.dropTagsOf(left);
+      for (const item of before) for (let at = 0; item instanceof StoredRecord && at < item.count; at++)
+        for (const tag of item.facts(at).tags) batch.delete(typeKey(tag, position).with(0, 0x08));`,
     caughtBy: { file: 'cluster/erased-markers.test.ts', test: 'erases a tag' },
   },
   {

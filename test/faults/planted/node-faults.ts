@@ -186,8 +186,8 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'in-flight-dropped-after-load',
     mistake: 'applied appends are dropped from the in-flight state while older facts are still in use',
-    find: '      if (this.#groups.broken) {\n        this.#admission.putBack(group);\n        return;\n      }\n      const time',
-    replace: '      inFlight.dropApplied(this.#store.appliedEnd);\n      const time',
+    find: 'const time = this.#groups.broken ? null :',
+    replace: 'inFlight.dropApplied(this.#store.appliedEnd); const time =',
     caughtBy: whole(300),
   },
   {

@@ -13,7 +13,7 @@ import { targetProxy } from '../../../src/transfer/backup/targets/http-proxy.ts'
 import type { BackupTarget, TargetOptions } from '../../../src/transfer/backup/targets/target.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
-import { startServerProcess } from '../../support/processes/server-process.ts';
+import { spawnServer, startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const KEYS = { AWS_ACCESS_KEY_ID: 'made-up', AWS_SECRET_ACCESS_KEY: 'made-up' };
@@ -56,19 +56,22 @@ describe('a directory that hangs', () => {
     expect(isRead(pipe)).toBe(false);
   });
 
-  it('lets a server stop, which leaves no process behind', async () => {
-    const archive = `${directory.path}/archive`;
-    const pipe = `${archive}/lineage/manifest.${'0'.repeat(32)}`;
-    await mkdir(`${archive}/lineage`, { recursive: true });
-    execFileSync('mkfifo', [pipe]);
-    const server = await startServerProcess({
-      dataDirectory: `${directory.path}/data`,
-      flags: ['--archive-to', archive],
-    });
-    await eventually('a reader', () => isRead(pipe)).finally(() => server.stop());
-    expect(await server.exited).toMatchObject({ code: 0 });
-    await eventually('no reader', () => !isRead(pipe));
-  });
+  it.each(['serves', 'waits to create its store'])(
+    'lets a server stop that %s, which leaves no process behind',
+    async (state) => {
+      const archive = `${directory.path}/${state}/archive`;
+      const pipe = `${archive}/lineage/manifest.${'0'.repeat(32)}`;
+      await mkdir(`${archive}/lineage`, { recursive: true });
+      execFileSync('mkfifo', [pipe]);
+      const dataDirectory = `${directory.path}/${state}/data`;
+      if (state === 'serves') await (await startServerProcess({ dataDirectory, flags: [] })).stop();
+      const server = spawnServer({ dataDirectory, flags: ['--archive-to', archive] });
+      if (state === 'serves') await server.serving;
+      await eventually('a reader', () => isRead(pipe)).finally(() => server.stop());
+      expect(await server.exited).toMatchObject({ code: 0 });
+      await eventually('no reader', () => !isRead(pipe));
+    },
+  );
 });
 
 /** A server that gives every request the same answer, and refuses tunnels. */

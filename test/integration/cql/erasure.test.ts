@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
+import { closeRequest } from '../../../src/pipeline/system/erase-metadata.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { holding, RemovingNode } from '../../support/cql/removing-nodes.ts';
@@ -108,6 +109,16 @@ it('empties the chunks of a commit that has failed, also before they arrive', as
   released.resolve(undefined);
   expect(await late).toMatchObject({ code: 'NOT_LEADER' });
   expect(tables.log.filledChunks).toEqual([]);
+});
+
+it('reclaims what is removed before it finishes the erasure that closes a request', async () => {
+  const tables = memoryTables();
+  const leader = await RemovingNode.open(tables, 'a');
+  for (const streamId of ['cart', 'kept']) await leader.append(streamId, [`of ${streamId}`]);
+  await leader.delete('cart');
+  const { result } = await closeRequest({ requestedBy: '' }, { reason: 'asked', system: leader.pipeline, signal });
+  await leader.untilErased(result.lastPosition);
+  expect([tables.log.content.includes('of cart'), await leader.texts('kept')]).toEqual([false, ['of kept']]);
 });
 
 it('ignores a late repetition of an earlier rewrite', async () => {

@@ -57,5 +57,8 @@ it('a running server takes the lead from it, names it, and keeps serving', async
   expect(await node.texts('s')).toEqual(['before', 'after']);
   expect(warn.mock.calls.filter(([message]) => String(message).includes(ADVICE))).toHaveLength(1);
   expect(node.store.refusalAtLevel(FEATURE_LEVEL)).toMatchObject({ code: 'MEMBER_OUTDATED' });
-  expect(node.admin.status().members.map(({ cannotRun }) => cannotRun?.length)).toEqual([0, 1]);
+  expect(node.admin.status().members.map(({ cannotRun }) => cannotRun)).toEqual([
+    [],
+    expect.arrayContaining([expect.stringContaining('beside members of 0.9.0')]),
+  ]);
 });

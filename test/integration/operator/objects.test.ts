@@ -425,3 +425,28 @@ it('a projection names its resource, but not while it is only retained', async (
   await apply({ script: counting('apple') });
   await expect.poll(declarers, SOON).toEqual(['', 'billing/thing']);
 });
+
+it('a consumer group gains a type without a reset, but needs one to lose it', async () => {
+  const { admin, apply } = await start(GROUP);
+  const of = (...types: string[]) => ({ source: { query: [{ types }] } });
+  await apply(of('a'));
+  await admin.append('s', [{ type: 'b' }]);
+  expect(await apply(of('a', 'b'))).toMatchObject({ status: 'True', lag: 1 });
+  expect(await apply(of('b'))).toMatchObject({ reason: 'ResetRequired' });
+});
+
+it('a projection keeps a higher version than its resource has', async () => {
+  const { admin, apply } = await start(PROJECTION);
+  const at = (version: number) => ({ script: counting('a', version), version, keepStates: true });
+  const stored = () => admin.serverProjections.get('thing');
+  for (const version of [1, 3, 2]) await apply(at(version));
+  expect(await stored()).toMatchObject({ script: counting('a', 3), deployedVersion: 3 });
+  expect(await apply({ ...at(2), keepStates: false })).not.toMatchObject({ reason: 'ResetRequired' });
+  expect(await apply({ ...at(4), version: 3 })).toMatchObject({
+    status: 'False',
+    message: containing('raise the version'),
+  });
+  expect(await apply({ ...at(4), keepStates: false })).toMatchObject({ reason: 'ResetRequired' });
+  await apply({ ...at(4), keepStates: false, allowReset: 1 });
+  expect(await stored()).toMatchObject({ script: counting('a', 4), deployedVersion: 4 });
+});

@@ -60,7 +60,7 @@ it('a webhook whose events are all parked is not ready, although none waits', as
   await expect.poll(() => admin.groups.get('thing'), SOON).toMatchObject({ lagEvents: 0, parked: 2 });
   expect(await later()).toMatchObject({ ...WAITING, message: containing('parked') });
   receiver.answer = () => 204;
-  await admin.append('a', [{ type: 'third' }]);
+  await admin.groups.replay('thing');
   await expect.poll(later, SOON).toMatchObject(READY);
 });
 

@@ -175,7 +175,7 @@ describe('removed events', () => {
     const names = ['p-emit', 'p-sum', 'p-next'];
     for (const name of ['p-each', ...names]) await collected(client, name);
     const position = await client.eraseStream('person-1', { reason: 'request' });
-    await client.untilErased(position);
+    await client.untilErased(position, { accept: ['output:again', ...names.map((name) => `projection:${name}`)] });
     expect((await projections.state('p-each', { partition: 'person-1' })).state).toBeUndefined();
     for (const [index, name] of names.entries()) {
       expect((await client.cluster.erasure(position)).projectionsToReset).toEqual(names.slice(index));

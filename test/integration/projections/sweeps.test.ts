@@ -1,6 +1,6 @@
 // Resets and deletions that leave the old states to a sweep.
 import { expect, it, vi } from 'vitest';
-import { warningsAfter } from '../../../src/client/erasure.ts';
+import { remaindersOf } from '../../../src/domain/removal/erasure-remainders.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { SWEEPS_MAX } from '../../../src/jobs/projections/erasing/sweeps.ts';
@@ -116,8 +116,8 @@ it('plans no more sweeps than there can be projections', async () => {
 });
 
 it('asks for no second reset while it sweeps', () => {
-  const progress = { done: true, members: [], projectionsToReset: ['a', 'b'], sweepingProjections: ['b'] };
-  expect(warningsAfter(progress, 0).join()).toMatch(/"a".*you reset it.*"b".*are swept$/);
+  const progress = { projectionsToReset: ['a', 'b'], sweepingProjections: ['b'] };
+  expect(remaindersOf(progress, []).map(({ name }) => name)).toEqual(['projection:a']);
 });
 
 it.each([2, 3, 4, 5])('handles each event once if transaction %i of a reset loses its answer', async (lost) => {

@@ -46,6 +46,18 @@ it('an update loads its script only if the text or the rules differ', async () =
   expect([loads.mock.calls.length, closes.mock.calls.length]).toEqual([3, 2]);
 });
 
+it('a script with a time zone is saved only under the rules of KurrentDB', async () => {
+  await using scene = await Scene.open();
+  const projections = (await scene.lead()).client.serverProjections;
+  const script = `${SCRIPT}; new Date(0).toLocaleDateString('en', { timeZone: 'Asia/Tokyo' })`;
+  await expect(projections.create('p', script)).rejects.toThrow('"timeZone"');
+  await projections.create('p', SCRIPT);
+  await expect(projections.update('p', { script })).rejects.toThrow('"timeZone"');
+  await projections.update('p', { script, kurrentRules: true });
+  await expect(projections.update('p', { kurrentRules: false })).rejects.toThrow('"timeZone"');
+  await projections.update('p', { emit: true });
+});
+
 it("through KurrentDB's API, the output exists when a creation or update has answered", async () => {
   await using scene = await Scene.open();
   // The job's time stands still, so that a slow machine cannot use up the wait.

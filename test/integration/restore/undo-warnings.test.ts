@@ -69,6 +69,16 @@ it('names what the copies disturb, in the dry run and before the import writes',
   expect(warningsIn((await meddling(0, kill, () => rebuild(file))).stderr)).toEqual(warnings);
 });
 
+it.each([0, 15, 16])('names the newer events of a category, beside %i other categories', async (others) => {
+  const { client, append, mark, extract, rebuild } = await undoScene();
+  const lost = ['prices-a', 'prices-b', ...Array.from({ length: others }, (_, n) => `c${n}-1`)];
+  for (const stream of ['prices-older', ...lost, 'prices-newer', 'prices', 'pricesx-1']) await append(stream, 'a');
+  await mark();
+  await Promise.all(lost.map((stream) => client.deleteStream(stream)));
+  const { stderr } = await rebuild((await extract()).stdout, '--dry-run');
+  expect(warningsIn(stderr)).toEqual([expect.stringMatching(/category.*another order.*: "prices-newer"$/)]);
+});
+
 it('names the states that a projection loses or doubles, and the readers of its output', async () => {
   const { client, append, mark, extract, rebuild } = await undoScene();
   const projections = client.serverProjections;
@@ -120,7 +130,7 @@ it('names an ACL that returns, and deletes no stream that this ACL hides from th
   await client.setStreamMetadata('s', { acl: { read: ['ann'] } });
   await append('s', 'ab');
   await mark();
-  await client.setStreamMetadata('s', { truncateBefore: 1 });
+  await client.setStreamMetadata('s', { truncateBefore: 1, acl: {} });
   await client.access.setRole('r', [{ actions: ['read', 'append', 'delete', 'metadata'], streams: '*' }]);
   await client.access.setUser('u', { password: PASSWORD, roles: ['r'] });
   const { stderr } = await run(['import', '-', '--rebuild'], (await extract()).stdout, 'u');

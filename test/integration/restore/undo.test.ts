@@ -62,7 +62,7 @@ describe('a rebuild', () => {
     await client.setStreamMetadata('s', metadata);
     await append('s', 'abc');
     await mark();
-    await client.setStreamMetadata('s', { maxCount: 1 });
+    await client.setStreamMetadata('s', { maxCount: 1, acl: {} });
     await append('s', 'defg');
     expect((await undo()).stdout).toContain('rebuilt 1 stream, and appended 6 events');
     expect(await lettersOf('s')).toBe('bcdefg');
@@ -121,6 +121,41 @@ describe('a rebuild', () => {
     expect((await client.streamMetadata('s')).metadata).toEqual({ acl: { read: ['ann'] } });
   });
 
+  it('returns a list of readers that was dropped beside another list, or after the extract', async () => {
+    const { client, append, mark, extract, rebuild } = await undoScene();
+    for (const stream of ['beside', 'after']) {
+      await client.setStreamMetadata(stream, { acl: { read: [] } });
+      await append(stream, 'a');
+    }
+    await mark();
+    for (const stream of ['beside', 'after']) await client.deleteStream(stream);
+    await client.setStreamMetadata('beside', { acl: { write: ['ann'] } });
+    const { stdout: file } = await extract();
+    await client.setStreamMetadata('after', { acl: {} });
+    expect(await rebuild(file)).toMatchObject({ code: 0 });
+    expect((await client.streamMetadata('beside')).metadata.acl).toEqual({ read: [], write: ['ann'] });
+    expect((await client.streamMetadata('after')).metadata.acl).toEqual({ read: [] });
+  });
+
+  it('shows lost events to a reader who was added later only on request', async () => {
+    const { client, append, mark, extract, rebuild, lettersOf } = await undoScene();
+    for (const stream of ['wider', 'narrower']) {
+      await client.setStreamMetadata(stream, { acl: { read: ['ann', 'bob'] } });
+      await append(stream, 'a');
+    }
+    await mark();
+    for (const stream of ['wider', 'narrower']) await client.deleteStream(stream);
+    await client.setStreamMetadata('wider', { acl: { read: ['ann', 'eve'] } });
+    await client.setStreamMetadata('narrower', { acl: { read: ['ann'] } });
+    const { stdout: file } = await extract();
+    const { code, stderr } = await rebuild(file);
+    expect([code, stderr]).toEqual([9, expect.stringMatching(/"wider" would show .*"eve".*--allow-wider-acls/)]);
+    expect([await lettersOf('wider'), await lettersOf('narrower')]).toEqual(['', 'a']);
+    expect(await rebuild(file, '--allow-wider-acls')).toMatchObject({ code: 0 });
+    expect(await lettersOf('wider')).toBe('a');
+    expect((await client.streamMetadata('wider')).metadata.acl).toEqual({ read: ['ann', 'eve'] });
+  });
+
   it('never shows the copy of an erased event as an ordinary one', async () => {
     const { client, file, rebuild } = await truncated();
     await client.eraseEvents('s', [0], ASKED);
@@ -159,7 +194,7 @@ describe('a rebuild', () => {
     const { client, append, extractWith, rebuild } = await undoScene();
     await append('s', 'ab');
     await client.setStreamMetadata('s', { acl: { read: [] } });
-    await client.setStreamMetadata('s', { maxCount: 1 });
+    await client.setStreamMetadata('s', { maxCount: 1, acl: {} });
     await rebuild((await extractWith('--removed-since', '1h ago')).stdout);
     expect((await client.streamMetadata('s')).metadata).toEqual({ acl: { read: [] } });
   });

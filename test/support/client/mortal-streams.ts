@@ -3,6 +3,7 @@
  * any server returns, and what the database has, afterwards. Must not know how the store is
  * reached.
  */
+import type { ErasedFields } from '../../../src/domain/removal/erased-fields.ts';
 import { ensure } from '../../simulation/virtual/violation.ts';
 import { eventId } from '../events.ts';
 import type { SeededRandom } from '../seeded-random.ts';
@@ -15,12 +16,14 @@ export interface MortalEvent {
 
 /** Ways to lose events. `last`: the stream's last revision. */
 export type Death =
-  | { readonly kind: 'erase'; readonly from: number; readonly to: number }
+  | { readonly kind: 'erase'; readonly from: number; readonly to: number; readonly fields?: ErasedFields }
   | { readonly kind: 'truncate'; readonly before: number }
   | { readonly kind: 'delete' | 'tombstone'; readonly last: number };
 
 /** Changes are repeated until they are answered. A rejection means that an attempt took effect. */
 export interface MortalAccess {
+  /** Whether every other stream has JSON, and loses only the fields with its secrets. */
+  readonly erasesFields?: boolean;
   /** `after`: the expected revision; null: any. */
   append(stream: string, events: readonly MortalEvent[], after: number | null): Promise<void>;
   /** Resolves with the position of an erasure. */
@@ -44,6 +47,7 @@ interface ReadEvent {
 
 interface Life {
   readonly stream: string;
+  readonly hasFields: boolean;
   /** The events from revision 1 to this one have a secret. */
   last: number;
   /** Revisions below it are removed. */
@@ -61,6 +65,16 @@ const LARGE_BYTES = 33_000;
 const FIRST_ID = 0x1000_0000;
 
 const secretOf = (stream: string, revision: number): string => `<secret ${revision} of ${stream}>`;
+
+const SECRET_FIELDS: ErasedFields = { data: ['secret'], metadata: [], tags: ['<secret'] };
+
+/** What an event has once the fields with its secret are erased. */
+export function withoutSecret({ data, tags }: Pick<MortalEvent, 'data' | 'tags'>): Pick<MortalEvent, 'data' | 'tags'> {
+  const text = Buffer.from(data)
+    .toString('latin1')
+    .replace(/^\{"secret":"[^"]*"/, '{"secret":null');
+  return { data: Buffer.from(text, 'latin1'), tags: tags.filter((tag) => !tag.startsWith('<secret')) };
+}
 
 export class MortalStreams {
   readonly #access: MortalAccess;
@@ -89,7 +103,8 @@ export class MortalStreams {
   async live(): Promise<void> {
     const random = this.#random;
     const stream = `life-${this.#lives.length}`;
-    const life: Life = { stream, last: 0, kept: 0, erased: new Set(), gone: new Set(), isChanging: true };
+    const hasFields = this.#access.erasesFields === true && this.#lives.length % 2 === 0;
+    const life: Life = { stream, hasFields, last: 0, kept: 0, erased: new Set(), gone: new Set(), isChanging: true };
     this.#lives.push(life);
     await this.#begin(stream);
     const ends: number[] = [];
@@ -116,6 +131,9 @@ export class MortalStreams {
     const found = whole.map(({ revision }) => revision).sort((a, b) => a - b);
     const what = (): string => `${life.stream} has ${found.join()} in a ${consistency} read`;
     ensure(!found.some((revision) => gone.has(revision)), 'no server returns what is erased', what);
+    const isCut = ({ revision, data }: ReadEvent): boolean =>
+      revision > 0 && revision <= life.last && !Buffer.from(data).includes('"kept":1}');
+    ensure(!life.hasFields || !events.some(isCut), 'an erasure of fields keeps the others', what);
     if (consistency === 'local' || life.isChanging || describe() !== before) return;
     const all = Array.from({ length: life.last }, (_, i) => i + 1);
     const wanted = all.filter((revision) => revision >= life.kept && !life.erased.has(revision));
@@ -131,7 +149,8 @@ export class MortalStreams {
   async #fill(life: Life): Promise<number> {
     const events = Array.from({ length: this.#random.between(1, 3) }, (_, i) => {
       const secret = secretOf(life.stream, life.last + 1 + i);
-      const data = Buffer.alloc(this.#random.chance(0.2) ? LARGE_BYTES : secret.length, secret);
+      const bytes = Buffer.alloc(this.#random.chance(0.2) ? LARGE_BYTES : secret.length, secret);
+      const data = life.hasFields ? Buffer.from(JSON.stringify({ secret: bytes.toString(), kept: 1 })) : bytes;
       return { id: eventId(this.#ids++), data, tags: ['mortal', secret] };
     });
     await this.#access.append(life.stream, events, life.last);
@@ -142,7 +161,8 @@ export class MortalStreams {
     const from = this.#random.between(1, life.last);
     const to = this.#random.between(from, life.last);
     const revisions = Array.from({ length: to - from + 1 }, (_, i) => from + i);
-    const position = await this.#access.kill(life.stream, { kind: 'erase', from, to }, this.#ids++);
+    const only = life.hasFields && { fields: SECRET_FIELDS };
+    const position = await this.#access.kill(life.stream, { kind: 'erase', from, to, ...only }, this.#ids++);
     for (const revision of revisions) life.erased.add(revision);
     await this.#access.untilErased(position);
     for (const revision of revisions) life.gone.add(revision);

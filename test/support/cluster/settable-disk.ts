@@ -13,6 +13,7 @@ export const FREE: Readonly<Record<DiskLevel, number>> = { ample: 1000 * MiB, fu
 
 export class SettableDisk implements MemberDisk {
   readonly #listeners: ((isChanged: boolean) => void)[] = [];
+  usedBytes = 0;
   report: DiskReport = { level: 'ample', path: '/data', freeBytes: FREE.ample, reserveBytes: RESERVE };
 
   get level(): DiskLevel {
@@ -33,6 +34,10 @@ export class SettableDisk implements MemberDisk {
 
   written(): void {
     // The test decides when the space is measured.
+  }
+
+  dataBytes(): Promise<number> {
+    return Promise.resolve(this.usedBytes);
   }
 
   stop(): Promise<void> {

@@ -47,7 +47,7 @@ export const REMOVALS = {
   },
 } satisfies Record<string, Action<unknown>>;
 
-/** These ways find events that are removed. Each returns the position of its erasure. */
+/** These ways name the stream. Each returns the position of its erasure. */
 export const BY_STREAM = {
   old: { revisions: [OLD], run: (client, { streamId }) => client.eraseEvents(streamId, [OLD], ASKED) },
   all: { revisions: ALL, run: (client, { streamId }) => client.eraseEvents(streamId, 'all', ASKED) },
@@ -59,7 +59,18 @@ export const BY_STREAM = {
   prefix: { revisions: ALL, run: (client, { streamId }) => eraseMatching(client, { streamPrefix: streamId }) },
 } satisfies Record<string, Action<number>>;
 
+/** These are the places of all markers. They are optional, because the events may be removed. */
+const FIELDS = { fields: { optional: { data: ['note', 'customer'], metadata: ['note'], tags: ['~tag:'] } } };
+
 const WAYS = {
+  fields: {
+    revisions: ALL,
+    run: (client, { streamId }) => client.eraseEvents(streamId, 'all', { ...ASKED, ...FIELDS }),
+  },
+  fieldsByTag: {
+    revisions: [OLD],
+    run: (client, person) => eraseMatching(client, { tag: person.marker('tag', OLD) }, FIELDS),
+  },
   ...BY_STREAM,
   tag: { revisions: [OLD], run: (client, person) => eraseMatching(client, { tag: person.marker('tag', OLD) }) },
   data: {
@@ -104,7 +115,7 @@ export function drawStory(random: SeededRandom): Story {
     isProjected: random.chance(0.25),
     removal,
     outage: random.chance(0.5) ? keyOf(OUTAGES) : undefined,
-    way: removal === undefined ? keyOf(WAYS) : keyOf(BY_STREAM),
+    way: keyOf(WAYS),
     meanwhile: random.pick([undefined, 'reads', 'kill', 'absence'] as const),
   };
 }
@@ -142,7 +153,10 @@ export async function play(
     if (meanwhile === 'join') await cluster.addLearner();
     if (meanwhile === 'kill') await killWhileErasing(anyMember(), client, position);
     if (absent !== null) await returnLast(absent, client, position);
-    await client.untilErased(position, { signal: AbortSignal.timeout(WAIT_MILLIS) });
+    await client.untilErased(position, {
+      accept: [`projection:${PROJECTION}`],
+      signal: AbortSignal.timeout(WAIT_MILLIS),
+    });
     expect(findMarkers(cluster.path, person.markers(revisions)), JSON.stringify(story)).toEqual([]);
     if (person.traits.isProjected === true) {
       await followAdvice(client, position);
@@ -172,8 +186,11 @@ export async function untilSeen(cluster: DeepCluster, person: Person, revisions:
   if (cluster.archive !== null) await untilIn(cluster.archive, texts);
 }
 
-async function eraseMatching(client: GraveyarClient, selector: EraseSelector): Promise<number> {
-  return defined((await client.eraseMatching(selector, ASKED)).position ?? undefined, 'a matching event');
+async function eraseMatching(client: GraveyarClient, selector: EraseSelector, more = {}): Promise<number> {
+  return defined(
+    (await client.eraseMatching(selector, { ...ASKED, ...more })).position ?? undefined,
+    'a matching event',
+  );
 }
 
 /** On each member, one read stands still, and others keep RocksDB's iterators busy. */

@@ -43,13 +43,17 @@ export function pipelineOver(client: GraveyarClient, stopServer: () => Promise<v
     awaitsImport: () => Promise.resolve(false),
     forks: () => Promise.resolve([]),
     move: { state: null },
+    records: () => {
+      throw new Error('no client can read records');
+    },
     append: (append, signal) => translated(runAppend(client, append, signal), signal),
     readStream: (read, signal) =>
       batches(client.readStream(read.streamId, { ...readOptions(read), ...from(read.fromRevision), signal }).batches()),
     readAll: (read, signal) => batches(client.readAll({ ...allOptions(read), signal }).batches()),
     loadStream: () => Promise.resolve(null),
     loadAll: () => Promise.resolve(null),
-    subscribe: (target, signal) => messages(client.subscribe(clientTarget(target), { signal }).messages()),
+    subscribe: (target, signal) =>
+      messages(client.subscribe(clientTarget(target), { signal, store: 'any' }).messages()),
     listStreams: async (query, signal) => {
       // Page tokens are opaque to clients, so find the first page after `after` by listing.
       const consistency = clientConsistency(query.consistency);

@@ -4,6 +4,9 @@
  * tried with hidden streams.
  */
 import { deepStrictEqual } from 'node:assert/strict';
+import type { Append } from '../../../src/domain/append.ts';
+import { fieldsNamed } from '../../../src/domain/validate/validate-fields.ts';
+import { erasureEvent, ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
 import { isStoreError } from '../../../src/domain/errors.ts';
 import { hasFieldValue, parseFields } from '../parsed-fields.ts';
 import { BUILT_IN_INDEXES } from '../../../src/domain/query/index-definition.ts';
@@ -18,7 +21,7 @@ import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.
 import { VALUES_MAX } from '../../../src/storage/indexes/value-hashes.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import type { RecordedEvent } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { eventId, part, proposed, transaction } from '../events.ts';
+import { ANY, eventId, part, proposed, transaction } from '../events.ts';
 import { anyStep, emptyIf, REFUSED } from '../pipeline/cache-runs.ts';
 import type { LoadSubject } from '../pipeline/load-subjects.ts';
 import { SeededRandom } from '../seeded-random.ts';
@@ -64,6 +67,7 @@ export async function steppingNode(): Promise<LoadSubject> {
 /** Runs one seed, and closes the subject. Throws if a read differs. */
 export async function runIndexedReads(open: () => Promise<LoadSubject>, seed: number): Promise<void> {
   const random = new SeededRandom(seed);
+  const ofFields = random.fork('fields');
   const subject = await open();
   let ids = 1;
   try {
@@ -76,6 +80,7 @@ export async function runIndexedReads(open: () => Promise<LoadSubject>, seed: nu
       });
       const builtIn = Object.fromEntries(BUILT_IN_INDEXES.map(({ name }) => [name, random.chance(0.8)]));
       if (round % 6 === 1) appends.push(choosing(ids++, { builtIn, fields: FIELDS.filter(() => random.chance(0.7)) }));
+      appends.push(erasingFields(ofFields, ids++));
       await Promise.all(appends.map((append) => leader.append(append, signal).catch(emptyIf(REFUSED))));
       if (round % 5 === 4) await subject.disturb();
       await compareConditions(await subject.leader(), random, () => ids++);
@@ -90,6 +95,15 @@ export async function runIndexedReads(open: () => Promise<LoadSubject>, seed: nu
 
 function pick<T>(random: SeededRandom, items: readonly T[]): T {
   return defined(random.pick(items), 'an item');
+}
+
+/** An erased parent, or an erased id beside a kept one, changes only some entries of an event. */
+function erasingFields(random: SeededRandom, id: number): Append {
+  const names = ['data.customer', 'data.customer.id', 'data.id', 'metadata.correlationId', 'metadata.user'];
+  const fields = fieldsNamed([pick(random, names)], 'fields');
+  const erasure = { streamId: pick(random, NAMES), ranges: null, fields, reason: 'asked' };
+  const events = [erasureEvent(eventId(id), { requestedBy: '' })];
+  return transaction([{ streamId: ERASURES_STREAM, events, expectedVersion: ANY, erasure }]);
 }
 
 function anyEvent(random: SeededRandom, id: number) {

@@ -49,6 +49,7 @@ export class ClusterHandle {
         replicas,
         image: { reference: 'graveyar-db:test' },
         storage: { size: '1Gi', whenDeleted: 'Delete' },
+        security: { mode: 'Disabled' },
         settings: { gracePeriodSeconds: 5, segmentSize: '1Mi', logSize: '2Mi' },
         ...spec,
       },

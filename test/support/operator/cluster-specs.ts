@@ -8,8 +8,12 @@ import { SECURITY_MODES } from '../../../operator/api/security.ts';
 import { API_GROUP_VERSION, KIND, parseGraveyarCluster } from '../../../operator/api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../../../operator/api/graveyar-cluster.ts';
 
-/** The smallest valid spec. */
-export const MINIMAL_SPEC: ClusterSpecInput = { image: { reference: 'graveyar_db:1' }, storage: { size: '1Gi' } };
+/** The smallest valid spec of a cluster that needs no Secrets. */
+export const MINIMAL_SPEC: ClusterSpecInput = {
+  image: { reference: 'graveyar_db:1' },
+  storage: { size: '1Gi' },
+  security: { mode: 'Disabled' },
+};
 
 /** The smallest valid `storage.cql`. */
 export const MINIMAL_CQL = { contactPoints: ['db.example:9042'], datacenter: 'dc1', keyspace: 'shop' };

@@ -222,8 +222,10 @@ export class PlayedNode {
     const names = join(ROOT, 'test/support/operator/names-of-pods.ts');
     const imports = [names, ...(this.#options.imports ?? [])].flatMap((module) => ['--import', module]);
     const main = this.#options.programs?.[pod.spec.containers[0]?.image ?? ''] ?? MAIN;
+    const given = pod.spec.containers[0]?.env?.filter((one) => one.name === 'GRAVEYAR_DISABLE_AUTHENTICATION') ?? [];
+    const settings = Object.fromEntries(given.map((one) => [one.name, one.value ?? '']));
     const child = spawn(process.execPath, [...imports, main, ...localArguments(args, address, volume)], {
-      env: cleanEnvironment({ PODS_FILE: this.#namesFile, POD_NAME: name }, main),
+      env: cleanEnvironment({ PODS_FILE: this.#namesFile, POD_NAME: name, ...settings }, main),
       stdio: ['ignore', log, log],
     });
     const startedAt = new Date().toISOString().replace(/\.\d+Z/, 'Z');

@@ -18,7 +18,11 @@ export interface PodObject extends KubernetesObject {
   readonly spec: {
     readonly nodeName?: string;
     readonly subdomain?: string;
-    readonly containers: readonly { readonly image: string; readonly args: readonly string[] }[];
+    readonly containers: readonly {
+      readonly image: string;
+      readonly args: readonly string[];
+      readonly env?: readonly { readonly name: string; readonly value?: string }[];
+    }[];
     readonly initContainers?: readonly { readonly args: readonly string[] }[];
     readonly volumes?: readonly {
       readonly name: string;

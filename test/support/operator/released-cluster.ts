@@ -98,8 +98,9 @@ export class ReleasedCluster extends ClusterHandle {
 
   /** Upgrades the Helm release to the chart of this checkout, with these values. */
   async upgrade(...values: readonly string[]): Promise<void> {
-    // The first release had no security, and a cluster cannot get it in one step.
-    const all = this.#release === RELEASES[0] ? [...values, 'security.mode=Disabled'] : values;
+    // The first release stored no mode, so its cluster gets the default until it hibernates.
+    const staysOpen = this.#release === RELEASES[0] && values.includes('hibernate=true');
+    const all = staysOpen ? [...values, 'security.mode=Disabled'] : values;
     const flags = ['--namespace', NAMESPACE, '--reset-then-reuse-values', '--set', all.join(',')];
     await this.helm.run('upgrade', NAME, CHART.cluster, ...flags);
   }

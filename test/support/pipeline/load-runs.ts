@@ -224,7 +224,7 @@ export function guarded(pipeline: ComposedPipeline): CallerPipeline {
   const caughtUp = (own: AbortSignal): Promise<void> | null => pipeline.reads.catchUp(own);
   const operations = new OpenOperations(systemClock, () => 0, caughtUp);
   return new GuardedPipeline(
-    { pipeline, acls: pipeline.acls, operations, caughtUp, ignoredMatch: () => undefined },
+    { pipeline, acls: pipeline.acls, operations, caughtUp },
     {
       spend: () => undefined,
       expiresAt: Infinity,

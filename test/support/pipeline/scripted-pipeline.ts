@@ -26,6 +26,7 @@ export function scriptedPipeline(given: Partial<EventPipeline>): EventPipeline {
     subscribe: notExpected,
     listStreams: notExpected,
     metadata: notExpected,
+    records: notExpected,
     stop: () => Promise.resolve(),
     ...given,
   };

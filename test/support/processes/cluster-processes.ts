@@ -17,6 +17,8 @@ export class ClusterNode {
   dataDirectory: string;
   /** The program of its next start. */
   main = MAIN;
+  /** A server over a CQL database has no peer port. */
+  hasPeers = true;
   process: ServerProcess | null = null;
   readonly #flags: () => readonly string[];
   readonly #environment: Readonly<Record<string, string>>;
@@ -40,7 +42,8 @@ export class ClusterNode {
   /** Starts the process, and resolves when it serves. */
   async start(): Promise<void> {
     const port = (address: string): string => address.split(':')[1] ?? '';
-    const own = ['--name', this.name, '--port', port(this.address), '--peer-port', port(this.peerAddress)];
+    const peers = this.hasPeers ? ['--peer-port', port(this.peerAddress)] : [];
+    const own = ['--name', this.name, '--port', port(this.address), ...peers];
     this.process = await startServerProcess({
       main: this.main,
       dataDirectory: this.dataDirectory,

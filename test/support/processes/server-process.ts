@@ -203,7 +203,7 @@ export function runGraveyar(
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     stderr += text;
     options.onStderr?.(text);
-    if (options.stopWhen?.test(stderr) === true) child.kill('SIGTERM');
+    if (!child.killed && options.stopWhen?.test(stderr) === true) child.kill('SIGTERM');
   });
   // A command that fails early does not read its input.
   child.stdin.on('error', () => undefined);

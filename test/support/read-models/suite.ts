@@ -99,7 +99,7 @@ export function readModelSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): voi
   });
 
   it('names the event at which a handler fails, and keeps nothing of that event', async () => {
-    const { db, define, start } = await scene(25);
+    const { db, define } = await scene(25);
     const handle: ReadModelOptions<Counted, Tx>['handle'] = async ({ position }, tx) => {
       await db.add(tx, position);
       if (position === 14) throw new Error('no good');
@@ -108,7 +108,7 @@ export function readModelSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): voi
       code: 'PROJECTION_FAILED',
       message: `the read model "o'list" failed at event 14 of "in" (position 14): no good`,
     });
-    start();
+    await define().run(ONCE);
     await define().until(24);
     expect(await db.list()).toEqual(upTo(25));
   });

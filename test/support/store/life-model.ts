@@ -80,6 +80,11 @@ export class LifeModel {
     return 'done';
   }
 
+  hasOnlyMetadata(name: string): boolean {
+    const { events, metadataRevision } = this.#stream(name);
+    return events.length === 0 && metadataRevision >= 0;
+  }
+
   /** Erases revisions `from` to `to`; null: to the last event of the stream. */
   erase(name: string, from: number, to: number | null, expected: Expectation): Outcome {
     const stream = this.#stream(name);

@@ -4,6 +4,7 @@
  */
 import type { GraveyarClient, RecordedEvent, StreamAcl } from '../../../src/client/index.ts';
 import type { Feature } from '../feature.ts';
+import { TOKEN_MILLIS } from '../servers.ts';
 import { markersIn, STREAMS, textOf, unless } from '../world.ts';
 import type { World } from '../world.ts';
 import { changeMetadata, metadataOf } from './removals.ts';
@@ -31,7 +32,7 @@ export async function access(world: World): Promise<Access> {
   await admin.access.setRole('workers', [{ actions, streams: '*' }]);
   const signUp = async (name: User, roles: string[]): Promise<GraveyarClient> => {
     await admin.access.setUser(name, { roles });
-    return servers.client({ token: (await admin.access.createToken(name)).secret });
+    return servers.client({ token: (await admin.access.createToken(name, { validMillis: TOKEN_MILLIS })).secret });
   };
   const users = { staff: await signUp('staff', ['workers']), guest: await signUp('guest', []) };
   const [closedAt, everClosed] = [new Map<string, number>(), new Set<string>()];
@@ -74,7 +75,7 @@ export async function access(world: World): Promise<Access> {
           const acl = read === undefined ? undefined : { read };
           if (admits(acl, 'staff')) closedAt.delete(stream);
           else everClosed.add(stream);
-          const done = await changeMetadata(world, stream, { acl });
+          const done = await changeMetadata(world, stream, { acl: acl ?? {} });
           if (!admits(acl, 'staff') && !closedAt.has(stream)) closedAt.set(stream, await world.end());
           await check();
           return done;

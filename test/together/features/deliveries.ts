@@ -7,8 +7,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import type { RecordedEvent } from '../../../src/client/index.ts';
+import { eventually } from '../../support/eventually.ts';
 import type { Feature, Operation } from '../feature.ts';
-import { WRITABLE } from '../world.ts';
+import { textOf, WRITABLE } from '../world.ts';
 import type { World } from '../world.ts';
 import type { Access } from './access.ts';
 
@@ -80,6 +81,24 @@ export async function deliveries(world: World, { users: { staff }, closedAt, eve
       subscribe: opening('subscription'),
       'consume from a group': opening('consumer group'),
       'add a webhook': opening('webhook'),
+      // The reasons quote the events, so the search for forgotten markers covers them.
+      'park events': {
+        weight: 1.5,
+        async run(random) {
+          const { groups } = world.admin;
+          await groups.ensure('failing', { filter, settings: { retriesMax: 0 } });
+          const parking = new AbortController();
+          const fail = (event: RecordedEvent): never => {
+            throw new Error(textOf(event));
+          };
+          const { finished } = world.admin.consume('failing', fail, { signal: parking.signal });
+          await eventually('the events to be parked', async () => (await groups.get('failing')).lagEvents === 0);
+          parking.abort();
+          await finished;
+          const ids = (await Array.fromAsync(groups.parked('failing'))).map(({ id }) => id);
+          return `and discard ${await groups.discard('failing', { ids: ids.filter(() => random.chance(0.5)) })}`;
+        },
+      },
     },
 
     interrupt() {

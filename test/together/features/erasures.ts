@@ -10,6 +10,7 @@ import { drawPerson } from './appends.ts';
 import { noteDeletion } from './removals.ts';
 
 export const REASON = { reason: 'a request' };
+const MARKER = { fields: { data: ['marker'] } };
 
 export function erasures(world: World): Feature {
   const { admin, servers } = world;
@@ -43,6 +44,35 @@ export function erasures(world: World): Feature {
           return `revision ${event.revision} with ${markersIn(textOf(event)).join()}`;
         },
       },
+      'erase a field': {
+        weight: 2,
+        on: WRITABLE,
+        async run(random, stream) {
+          const event = random.pick((await world.events(stream)).filter((one) => markersIn(textOf(one)).length > 0));
+          if (event === undefined) return null;
+          const earlier = world.places.get(event.id)?.map(({ revision }) => revision) ?? [];
+          world.allows('an erasure names each copy', earlier.length > 0);
+          await eraseTwice((options) =>
+            admin.eraseEvents(stream, [...earlier, event.revision], { ...options, ...MARKER }),
+          );
+          forget(stream, (marker) => textOf(event).includes(marker));
+          const left = (await world.events(stream)).find(({ id }) => id === event.id);
+          const kept = left && [left.json(), left.tags];
+          const wanted = left && [{ ...(event.json() as object), marker: null }, event.tags];
+          world.expectEqual('forgotten is gone', 'other fields', kept, wanted);
+          return `revision ${event.revision} with ${markersIn(textOf(event)).join()}`;
+        },
+      },
+      'erase a field of a person': {
+        weight: 1,
+        async run(random) {
+          const person = drawPerson(random);
+          const { streamIds } = await admin.eraseMatching({ tag: `person:${person}` }, { ...REASON, ...MARKER });
+          for (const stream of WRITABLE)
+            forget(stream, (marker, owner) => owner === person && !world.inMetadata.has(marker));
+          return `${person} in ${streamIds.join()}`;
+        },
+      },
       'erase a stream': {
         weight: 2,
         on: WRITABLE,
@@ -65,10 +95,8 @@ export function erasures(world: World): Feature {
             ? { tag: `person:${person}` }
             : { data: { key: 'person', value: person } };
           const { streamIds } = await admin.eraseMatching(selector, REASON);
-          for (const stream of WRITABLE) {
-            if (world.allows('a tag does not find removed events', !streamIds.includes(stream))) continue;
-            forget(stream, (_, owner) => owner === person);
-          }
+          const finds = (marker: string): boolean => 'data' in selector || !world.inMetadata.has(marker);
+          for (const stream of WRITABLE) forget(stream, (marker, owner) => owner === person && finds(marker));
           for (const stream of streamIds) world.thinned.add(stream);
           const left = await admin.readAll({ filter: { kind: 'search', tags: [`person:${person}`] } }).toArray();
           world.expectEqual('forgotten is gone', 'selection', left.map(textOf), []);

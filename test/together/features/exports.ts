@@ -78,8 +78,8 @@ export function exports(world: World): Feature {
     );
     return [
       ...events.map((event) => {
-        const { streamId, id, type, tags, erased } = event;
-        return [streamId, id, type, tags, erased, type === '$>' ? '' : textOf(event)];
+        const { streamId, id, type, tags, erased, erasedFields } = event;
+        return [streamId, id, type, tags, erased, erasedFields, type === '$>' ? '' : textOf(event)];
       }),
       ...metadata,
       ...states,

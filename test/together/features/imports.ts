@@ -42,7 +42,8 @@ export function imports(world: World, { closedAt, everClosed }: Access): Feature
           await writeFile(file, text);
           if (isClosed) everClosed.add(stream);
           if (isClosed && !closedAt.has(stream)) closedAt.set(stream, await world.end());
-          await world.servers.run('import', file);
+          // The stream may have had other readers. A repetition needs no such flag.
+          await world.servers.run('import', file, '--allow-wider-acls');
           imported.push({ file, stream, markers: markersIn(text), deletions: world.deletions.get(stream) });
           const said = events.map((event) =>
             'data' in event ? `${event.data.marker} of ${event.data.person}` : 'erased',

@@ -26,7 +26,8 @@ export function indexes(world: World): Feature {
         async run(random) {
           const [isBuiltIn, isOn] = [random.chance(0.4), random.chance(0.7)];
           if (isBuiltIn) await admin.indexes.switch('category', isOn);
-          else if (isOn) await admin.indexes.create('person', { data: 'person' });
+          else if (isOn)
+            await admin.indexes.create('person', { data: world.step % 2 === 0 ? 'person' : ['person', 'name'] });
           else await admin.indexes.drop('person');
           return `${isBuiltIn ? 'category' : 'person'} is ${isOn ? 'on' : 'off'}`;
         },

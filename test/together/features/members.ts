@@ -32,7 +32,14 @@ export function members(world: World, all: readonly Feature[]): Feature {
   const newLeader: Operation = {
     weight: 2,
     async run() {
-      await admin.cluster.transferLeadership(null);
+      if (servers.site.newKeyspace === undefined) await admin.cluster.transferLeadership(null);
+      else {
+        // Servers over a database elect another leader only when theirs stops.
+        const name = (await admin.cluster.members()).find(({ role }) => role === 'leader')?.name;
+        const leader = servers.nodes.find((node) => node.name === name);
+        await leader?.stop();
+        await leader?.start();
+      }
       return '';
     },
   };
@@ -52,6 +59,7 @@ export function members(world: World, all: readonly Feature[]): Feature {
       restore: {
         weight: 1,
         async run(random) {
+          for (const feature of all) await feature.beforeRestore?.();
           const back = Math.min(random.below(12), world.ends.length - 1);
           world.ends = world.ends.slice(0, world.ends.length - back);
           const position = nth(world.ends, world.ends.length - 1);

@@ -17,8 +17,8 @@ interface Kind {
   readonly hasPartitions?: true;
 }
 
-/** The id and the marker of each event. */
-type Seen = readonly (readonly [string, string])[];
+/** The id and the marker of each event. The marker is null if that field was erased. */
+type Seen = readonly (readonly [string, string | null])[];
 type State = { readonly seen?: Seen };
 
 const LIST = `$init: () => ({ seen: [] }),
@@ -125,7 +125,7 @@ export function projections(world: World): Feature {
     const isRemoved = (id: string): boolean => !events.some((event) => event.id === id);
     const seen = all.filter(([id]) => !world.allows('a projection keeps what removed events gave it', isRemoved(id)));
     const fresh = events.flatMap((event) => markersIn(textOf(event)));
-    const markers = seen.map(([, marker]) => marker);
+    const markers = seen.flatMap(([, marker]) => marker ?? []);
     world.expectEqual('continued equals fresh', `projection ${name}`, markers, fresh);
   }
 
@@ -162,8 +162,13 @@ export function projections(world: World): Feature {
       },
       'update a projection': change(3, async (name, random) => {
         const more = drawHandlers(random);
-        await client.update(name, { script: `${KINDS[name]?.script(more)} // ${world.step}` });
-        return JSON.stringify({ more });
+        const script = `${KINDS[name]?.script(more)} // ${world.step}`;
+        const { deployedVersion = 0, emit, kurrentRules } = await client.get(name);
+        const version = deployedVersion > 0 || random.chance(0.3) ? deployedVersion + 1 : 0;
+        if (version === 0) await client.update(name, { script });
+        else await client.ensure(name, script, { version, emit, kurrentRules });
+        if (version > 1) await client.ensure(name, 'fromAll().when({})', { version: 1, reset: true });
+        return JSON.stringify({ more, version });
       }),
       'stop a projection': change(1, (name) => client.stop(name).then(() => '')),
       'start a projection': change(2, (name) => client.start(name).then(() => '')),

@@ -20,9 +20,11 @@ function define(world: World, rows: Rows) {
       if (type === '$erased') return;
       rows.set(`${stream}@${revision}`, { stream, revision, markers: markersIn(JSON.stringify(data)) });
     },
-    handleRemoval({ streamId, fromRevision, toRevision }) {
+    handleRemoval({ streamId, fromRevision, toRevision, fields }) {
       for (const [key, { stream, revision }] of rows) {
-        if (stream === streamId && fromRevision <= revision && revision <= toRevision) rows.delete(key);
+        if (stream !== streamId || revision < fromRevision || revision > toRevision) continue;
+        if (fields === undefined) rows.delete(key);
+        else rows.set(key, { stream, revision, markers: [] });
       }
     },
   });

@@ -6,6 +6,7 @@ import { eventually } from '../../support/eventually.ts';
 import type { Feature } from '../feature.ts';
 import { SOURCES, STREAMS, unless } from '../world.ts';
 import type { World } from '../world.ts';
+import { drawPerson } from './appends.ts';
 
 /** Resolves with undefined if the stream is tombstoned. */
 export async function metadataOf(world: World, stream: string): Promise<StreamMetadata | undefined> {
@@ -71,7 +72,11 @@ export function removals(world: World): Feature {
       'set custom metadata': {
         weight: 2,
         on: STREAMS,
-        run: (_, stream) => changeMetadata(world, stream, { custom: { step: world.step } }),
+        run(random, stream) {
+          const { data: custom } = world.newEvent(stream, drawPerson(random));
+          world.inMetadata.add(custom.marker);
+          return changeMetadata(world, stream, { custom });
+        },
       },
     },
 

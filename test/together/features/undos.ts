@@ -36,8 +36,13 @@ export function undos(world: World): Feature {
     return file;
   }
 
+  /** The laws of access go by a stream's present ACL, which may have gained readers. */
+  function rebuild(file: string): ReturnType<typeof servers.run> {
+    return servers.run('import', file, '--rebuild', '--allow-wider-acls');
+  }
+
   async function undo(stream: string, file: string): Promise<void> {
-    const { stderr } = await servers.run('import', file, '--rebuild');
+    const { stderr } = await rebuild(file);
     noteDeletion(world, stream);
     const events = await world.events(stream);
     note(events);
@@ -66,7 +71,7 @@ export function undos(world: World): Feature {
           const once = await world.events(stream);
           const later = random.pick(world.ends.filter((end) => end >= since)) ?? since;
           for (const again of [file, await extract(stream, later)]) {
-            if (again !== null) await servers.run('import', again, '--rebuild');
+            if (again !== null) await rebuild(again);
           }
           world.expectEqual('twice equals once', 'undo', await world.events(stream), once);
           return `since position ${since}, and again since ${later}`;

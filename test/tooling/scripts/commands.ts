@@ -122,6 +122,12 @@ export function longParts(seed: number): Readonly<Record<string, Part>> {
         script('test:together', '--minutes=20', `--seed=${seed + 10_000}`, '--members=3', '--all-pairs'),
       ],
     },
+    stress: {
+      needs: ['root', ...FOR_CASSANDRA],
+      tasks: ['small-disk', 'jumping-clock', 'cql'].map((condition) =>
+        script('test:together', '--minutes=20', `--seed=${seed}`, `--condition=${condition}`),
+      ),
+    },
     soak: { needs: [], tasks: [script('soak', '--minutes=60', `--seed=${seed}`)] },
     cql: CQL_PART,
     kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], tasks: [tests('test/kurrent/')] },

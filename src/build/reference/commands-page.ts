@@ -64,7 +64,7 @@ export async function commandsPage(): Promise<string> {
     '## Repeated flags',
     'A flag that selects or lists things adds up when you repeat it: `--revisions 0 --revisions 2` selects both events. The description of such a flag says that you can repeat it. Every other flag keeps its last value, and the command warns on standard error. The command also warns about a flag that has no effect in combination with the other flags.',
     '`--address` does not add up, because two flags may name different stores. Separate the members of one store with commas.',
-    'A consumer group stores several prefixes or patterns as one RE2 pattern, within the [limits](limits.md) of a pattern. With several `--stream-prefix` flags, its creator and its consumers therefore need their rights on `*`, not only on those prefixes. If the values do not fit into one pattern, or the creator lacks those rights, `groups create` uses only the last value and warns.',
+    'A consumer group stores several prefixes or patterns as one RE2 pattern, within the [limits](limits.md) of a pattern. With several `--stream-prefix` flags, its creator and its consumers therefore need their rights on `*`, not only on those prefixes. If the values do not fit into one pattern, or the creator lacks those rights, `groups create` fails. Then create a consumer group for each value.',
     '## Connecting',
     'Commands that talk to a server take these flags:',
     connection.join('\n'),

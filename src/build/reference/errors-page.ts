@@ -30,11 +30,13 @@ const OTHER_ADVICE = {
   CLOSED:
     'The client or the session was closed. Create a new one. If the error is an `UnavailableError`, the write may have taken effect.',
   UNREADABLE_EVENT:
-    'The named event has invalid JSON, fails its [schema or upcast](../applications/sdk.md#validate-and-upcast), or is [erased](../applications/commands.md#removed-events). Let your code accept it.',
+    'The named event has invalid JSON, fails its [schema](../applications/sdk.md#validate-events) or [upcast](../applications/changing-events.md), or is [erased](../applications/commands.md#removed-events). Let your code accept it.',
   PROJECTION_FAILED:
     'A read model could not apply the named event. Correct the handler, or [skip the event](../applications/read-models.md#skip-bad-events).',
   PROJECTION_CONFLICT:
     'The read model has a higher version or another filter. [Raise the version](../applications/read-models.md#change-a-read-model), or use another name.',
+  ERASURE_INCOMPLETE:
+    'The events are erased, but the store may still have their data. [Remove or accept](../applications/deleting.md#when-a-wait-fails) what the error names.',
   INTERNAL: "The server failed unexpectedly, or sent an invalid answer. Look at the server's log, and report the bug.",
 };
 

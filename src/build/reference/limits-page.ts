@@ -18,7 +18,8 @@ import { code, page, plain, table } from './markdown.ts';
 const INTRODUCTION = `A request beyond a limit fails with \`INVALID_ARGUMENT\`, which names the field. The exception is \`searches\`:
 a further search fails with \`OVERLOADED\`. Text is measured in bytes of UTF-8.
 The SDK exports these numbers as \`limits\`. A server with less than 1 GiB of
-[memory](../operating/production.md#memory) has a lower limit for the size of a request.`;
+[memory](../operating/production.md#memory) has a lower limit for the size of a request.
+It also refuses an append that needs too much of that memory: with 256 MiB, one with more than about 140,000 short tags.`;
 
 /** Returns the doc comments of the properties in a file, by name. */
 function commentsIn(path: string): Map<string, string> {

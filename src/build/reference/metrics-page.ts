@@ -34,6 +34,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   store_erasure_bytes: 'Memory of the erasures that are not yet carried out.',
   store_event_id_filter_bytes: 'Memory of the filters that tell which event ids are new.',
   store_event_id_filter_coverage_ratio: 'Share of the event ids for which the memory has room for whole filters.',
+  store_clock_doubt_seconds: 'How far the clocks of the voters differ while no majority confirms a time; otherwise 0.',
   store_event_time_ahead_seconds: 'How far the time of the newest event is ahead of the system clock; otherwise 0.',
   store_lag_seconds:
     'This member has all events that were committed this long ago. Up to a second and four round trips are normal. Until the member has caught up after its start, it is the age of its newest event.',

@@ -62,8 +62,8 @@ export class HeldRequests {
    * Call this for each message if the client controls how long the call keeps its requests. A call
    * with large requests is rejected if it is idle while others wait for memory.
    */
-  keep(message: Uint8Array): void {
-    if (this.#keepsMuch) this.#context.memory?.kept.keep(this.#call, message.length);
+  keep(message: Uint8Array, isRead = false): void {
+    if (this.#keepsMuch) this.#context.memory?.kept.keep(this.#call, message.length, isRead);
   }
 
   /** Ends {@link keep}: the call no longer waits for its client. */

@@ -50,7 +50,7 @@ export class StreamingCall<Request, Message> extends ServerCall {
     try {
       const request = this.#definition.read(message);
       this.#count(this.#definition.filter?.(request) ?? null);
-      this.requests.keep(message);
+      this.requests.keep(message, !this.#definition.endless);
       void this.#pump(request);
     } catch (error) {
       this.fail(error);

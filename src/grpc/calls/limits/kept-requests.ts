@@ -20,12 +20,17 @@ const SWEEP_MILLIS = 1_000;
 /** A call is idle when it has received less than this in {@link IDLE_MILLIS}. */
 const PROGRESS_BYTES = 128 * 1024;
 const IDLE_MILLIS = 2_000;
+/**
+ * A read ends by itself, so it gets longer. Otherwise a busy server would refuse each read before
+ * its turn, and spend all its time on the retries. A request waits for memory still longer.
+ */
+const READ_MILLIS = 8_000;
 
 export class KeptRequests {
   readonly #budget: ByteBudget;
   readonly #clock: Clock;
-  /** When each call last made progress, and what it has received since. Oldest first. */
-  readonly #calls = new Map<KeepingCall, { since: number; bytes: number }>();
+  /** When each call counts as idle, and what it has received since its last progress. */
+  readonly #calls = new Map<KeepingCall, { idleAt: number; bytes: number }>();
   #cancelSweep: CancelTimer | null = null;
 
   constructor(budget: ByteBudget, clock: Clock) {
@@ -34,11 +39,11 @@ export class KeptRequests {
   }
 
   /** Records that the call keeps one more message of this length. */
-  keep(call: KeepingCall, length: number): void {
+  keep(call: KeepingCall, length: number, isRead = false): void {
     const known = this.#calls.get(call);
     if (known !== undefined && (known.bytes += length) < PROGRESS_BYTES) return;
     this.#calls.delete(call);
-    this.#calls.set(call, { since: this.#clock.monotonicMillis(), bytes: 0 });
+    this.#calls.set(call, { idleAt: this.#clock.monotonicMillis() + (isRead ? READ_MILLIS : IDLE_MILLIS), bytes: 0 });
     this.#cancelSweep ??= this.#sweepLater();
   }
 
@@ -57,9 +62,9 @@ export class KeptRequests {
   #refuseIdle(): void {
     const { limit } = this.#budget;
     const now = this.#clock.monotonicMillis();
-    for (const [call, { since }] of [...this.#calls]) {
-      if (this.#budget.waiting === 0 || now - since < IDLE_MILLIS) return;
-      if (call.isHeldBack) continue;
+    for (const [call, { idleAt }] of [...this.#calls]) {
+      if (this.#budget.waiting === 0) return;
+      if (now < idleAt || call.isHeldBack) continue;
       const message = `the memory for requests (${limit} bytes) is full and this call has held part of it for too long; try again later`;
       const details = { queue: 'memory for requests, in bytes', limit, isOwn: true };
       call.refuse(new StoreError('OVERLOADED', message, details));

@@ -1,6 +1,7 @@
 /**
  * Deciders: an application's rules as pure functions, and how the SDK calls them. Makes no calls.
  */
+import { hash } from 'node:crypto';
 import { isPromise } from 'node:util/types';
 import type { Query } from '../../domain/query/query.ts';
 import { asArray, checkFunction, checkObject, invalid } from '../arguments.ts';
@@ -46,6 +47,8 @@ export interface Decider<State, Command, E extends DomainEvent, Input extends Do
 
 /** A decider with the codec of its events. */
 export class DeciderRunner<State, Command, E extends DomainEvent> {
+  /** A digest of the former names by which events are decoded, if there are any. */
+  readonly formerly: string | undefined;
   readonly #codec: EventCodec<E>;
   readonly #decider: Decider<State, Command, E, DomainEvent>;
   readonly #warn: ((message: string) => void) | undefined;
@@ -62,6 +65,8 @@ export class DeciderRunner<State, Command, E extends DomainEvent> {
     if (decider.evolveErased !== undefined) checkFunction(decider.evolveErased, 'decider.evolveErased');
     this.#decider = decider;
     this.#codec = codec;
+    const { all } = codec.names;
+    this.formerly = all.length === 0 ? undefined : hash('sha256', JSON.stringify(all), 'base64url').slice(0, 16);
     this.#warn = warn;
   }
 

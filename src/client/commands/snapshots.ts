@@ -55,22 +55,29 @@ interface Next<State> extends CommandSnapshot<State> {
 
 interface Stored<State> extends StateJson<State>, Omit<CommandSnapshot<State>, 'held'> {
   readonly version: number;
+  /** A state that was folded with other former names may have missed events or fields. */
+  readonly formerly?: string | undefined;
   /** Snapshots of 0.2.0 lack this field. */
   readonly constants?: ConstantIndexes;
+}
+
+interface Runner {
+  readonly constants: Constants;
+  readonly formerly: string | undefined;
 }
 
 /** The snapshots of one command handler. */
 export class CommandSnapshots<State> {
   readonly every: number;
   readonly #parts: ClientParts;
-  readonly #runner: { readonly constants: Constants };
+  readonly #runner: Runner;
   readonly #name: string;
   readonly #version: number;
   /** Whether a failure was reported since the last snapshot was stored. */
   #hasWarned = false;
 
   /** Throws InvalidArgumentError. */
-  constructor(options: SnapshotOptions, parts: ClientParts, runner: { readonly constants: Constants }) {
+  constructor(options: SnapshotOptions, parts: ClientParts, runner: Runner) {
     checkKeys(options, ['name', 'version', 'every'], 'options.snapshots');
     this.#name = checkText(options.name, 'options.snapshots.name');
     if (!/^[^:]+$/u.test(this.#name)) throw invalid('options.snapshots.name', 'is empty or has a colon', 'other text');
@@ -93,7 +100,8 @@ export class CommandSnapshots<State> {
       const event = await firstOf(this.#parts.client, this.#streamOf(streamId), { ...call, direction: 'backwards' });
       const stored = (event?.type === SNAPSHOT_TYPE ? event.json() : null) as Stored<State> | null;
       const expected = event?.revision ?? 'no-stream';
-      if (stored?.version !== this.#version) return { snapshot: null, expected };
+      if (stored?.version !== this.#version || stored.formerly !== this.#runner.formerly)
+        return { snapshot: null, expected };
       const held = this.#stateOf(stored);
       if (held === null) return { snapshot: null, expected };
       const parseAgain = (): HeldState<State> =>
@@ -121,7 +129,7 @@ export class CommandSnapshots<State> {
     const call = nextCall();
     try {
       if (!held.isReusable) throw invalid('state', 'has a function, a getter or an instance of a class', 'JSON');
-      const { constants } = this.#runner;
+      const { constants, formerly } = this.#runner;
       constants.check(held);
       const json = stateToJson(held.take());
       const [source, current] = await Promise.all([streamId, own].map((id) => client.streamMetadata(id, nextCall())));
@@ -139,7 +147,14 @@ export class CommandSnapshots<State> {
       if (again?.isReusable !== true) return;
       constants.learn(held, again);
       constants.check(held);
-      const data: Stored<State> = { version: this.#version, ...json, constants: constants.placesIn(held), first, last };
+      const data: Stored<State> = {
+        version: this.#version,
+        formerly,
+        ...json,
+        constants: constants.placesIn(held),
+        first,
+        last,
+      };
       await client.append(own, [{ type: SNAPSHOT_TYPE, data }], { ...nextCall(), expectedVersion });
       this.#hasWarned = false;
     } catch (error) {

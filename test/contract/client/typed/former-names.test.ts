@@ -36,6 +36,21 @@ describe('queries', () => {
     await expect(transaction).rejects.toHaveProperty('code', 'APPEND_CONDITION_FAILED');
   });
 
+  it('keep a command handler from using a snapshot that was folded without them', async () => {
+    const { client, view } = await start();
+    const decider = {
+      initialState: (): string[] => [],
+      evolve: (seen: string[], { type }: { type: string }) => [...seen, type],
+      decide: () => [],
+    };
+    const options = { snapshots: { name: 'types', version: 1, every: 1 } };
+    expect(await client.typed().commandHandler(decider, options).handle('old', null)).toMatchObject({
+      state: ['Registered'],
+    });
+    expect(await client.readStream('snapshot:types:old').toArray()).toHaveLength(1);
+    expect(await view.commandHandler(decider, options).handle('old', null)).toMatchObject({ state: ['signed-up'] });
+  });
+
   it('give a command handler the old events in their new shape', async () => {
     const { client, view } = await start();
     const handler = view.commandHandler({

@@ -57,6 +57,8 @@ export interface ComposedPipeline extends EventPipeline {
    * the memory, so that thousands of consumer groups cannot get an application's reads refused.
    */
   readonly forJobs: ComposedPipeline;
+  /** See {@link StoreReads.readAt}. It reads what this member has applied, as a job does. */
+  readonly readAt: StoreReads['readAt'];
   /** Folds a system stream into memory until it is stopped; see {@link SystemStream}. */
   follow(streamId: string, fold: (event: RecordedEvent) => void, onProblem?: FoldReports['onProblem']): SystemStream;
 }
@@ -101,6 +103,7 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
       return followedMove();
     },
     follow,
+    readAt: (positions) => jobReads.readAt(positions),
     get identity() {
       return store.identity;
     },

@@ -180,6 +180,9 @@ export interface StoreReads {
     lookups?: readonly Lookup[],
   ): AsyncIterable<readonly StoredAppend[]>;
 
+  /** Like {@link readAll} forwards, with only the appends at these ascending positions. */
+  readAt(positions: readonly number[]): AsyncIterable<readonly StoredAppend[]>;
+
   /**
    * Yields what the store has for each position, from the item that contains `from` on, without
    * gaps, in bounded chunks: also removed events, and what is left of reclaimed ones. Only erased

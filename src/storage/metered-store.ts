@@ -58,6 +58,7 @@ export function meterReads(
     readAll: (...read) => metered(store.readAll(...read)),
     readStream: (...read) => metered(store.readStream(...read)),
     readQuery: (...read) => metered(store.readQuery(...read), searches),
+    readAt: (positions) => metered(store.readAt(positions)),
     records: (from) => metered(store.records(from)),
     isShortOfMemory: () => budget.waiting > 0 || store.isShortOfMemory?.() === true,
 

@@ -76,6 +76,10 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     return this.#chunks(() => this.state.reads.readQuery(...read));
   }
 
+  readAt(positions: readonly number[]): AsyncIterable<readonly StoredAppend[]> {
+    return this.#chunks(() => this.state.reads.readAt(positions));
+  }
+
   records(from: number): AsyncIterable<readonly PageItem[]> {
     return this.#chunks(() => this.state.reads.records(from));
   }

@@ -172,6 +172,24 @@ export function storeReads(fresh: () => Promise<StoreSubject>, numRuns: number):
     }
   });
 
+  it('reads the appends at any positions, close together or far apart', async () => {
+    const subject = await fresh();
+    for (let i = 0; i < 30; i += 1) {
+      const small = Array.from({ length: 20 }, (_, n) => ({ streamId: `s${n}`, events: [event(), event(), event()] }));
+      await subject.write(...small, { streamId: 'large', events: [event({ data: Buffer.alloc((i % 3) * 150_000) })] });
+    }
+    for (const step of [1, 2, 30, 61, 500]) {
+      const positions = [...Array(subject.log.length + 600).keys()].filter((at) => (at + 1) % step === 0);
+      const appends = (await Array.fromAsync(subject.store.readAt(positions))).flat();
+      const firstOf = (at: number): number => at - ((at % 61) % 3);
+      const expected = new Set(positions.filter((at) => at < subject.log.length).map(firstOf));
+      expect(
+        appends.map(({ firstPosition }) => firstPosition),
+        `${step}`,
+      ).toEqual([...expected]);
+    }
+  });
+
   it('reads a snapshot from the start of the read', async () => {
     const subject = await fresh();
     for (let i = 0; i < 30; i += 1) {

@@ -204,6 +204,10 @@ export class ControlledStore implements Store {
     throw UNUSED;
   }
 
+  readAt(): AsyncIterable<readonly StoredAppend[]> {
+    throw UNUSED;
+  }
+
   readStream(): AsyncIterable<readonly StoredAppend[]> {
     throw UNUSED;
   }

@@ -57,6 +57,7 @@ import { newestMetadata } from './newest-metadata.ts';
 import { positionAtTime } from './position-at-time.ts';
 import { readAllBackwards, readAllForwards } from './read-all.ts';
 import { readPrefix } from './read-prefix.ts';
+import { readAt } from './read-at.ts';
 import { queryDensity, readQuery } from './read-query.ts';
 import { readRecords } from './read-records.ts';
 import { locateRecord, readRevisions } from './read-stream.ts';
@@ -211,6 +212,11 @@ export class EventReads {
     if (streamPrefix === '' || streamPrefix.startsWith(SYSTEM_PREFIX) || isWholeCategory) {
       for await (const chunk of chunks) yield await view.visible(chunk);
     } else yield* readPrefix(view, streams, from, direction, undefined, chunks);
+  }
+
+  async *readAt(positions: readonly number[]): AsyncGenerator<readonly StoredAppend[]> {
+    const view = this.#applied.view();
+    for await (const chunk of readAt(view, positions)) yield await view.visible(recordsIn(chunk));
   }
 
   records(from: number): AsyncIterable<readonly PageItem[]> {

@@ -36,6 +36,11 @@ const signed: Form = {
   read: (input, path) => readInteger(input, path, -(2 ** 31), 2 ** 31 - 1),
   write: same,
 };
+const signedLong: Form = {
+  schema: signed.schema,
+  read: (input, path) => BigInt(readInteger(input, path, Number.MIN_SAFE_INTEGER)),
+  write: Number,
+};
 const micros: Form = {
   schema: TIME_SCHEMA,
   read: (input, path) => BigInt(readTime(input, path)),
@@ -67,7 +72,7 @@ const SCALARS: Partial<Record<ScalarType, Form>> = {
   [ScalarType.STRING]: text,
   [ScalarType.BOOL]: boolean,
   [ScalarType.UINT64]: long,
-  [ScalarType.INT64]: long,
+  [ScalarType.INT64]: signedLong,
   [ScalarType.UINT32]: short,
   [ScalarType.INT32]: signed,
 };

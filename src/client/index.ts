@@ -86,6 +86,7 @@ export {
   WrongExpectedVersionError,
 } from './errors.ts';
 export type { AppendResult } from '../domain/append.ts';
+export type { DueAt } from '../domain/due-at.ts';
 export type {
   GroupSettings,
   GroupStall,

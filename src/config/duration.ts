@@ -39,3 +39,9 @@ export function parseDuration(text: string): number | null {
 export function formatDuration(millis: number): string {
   return inLargestUnit(millis, UNITS).join('');
 }
+
+/** Like {@link parseDuration}, but the text may begin with a sign. */
+export function parseOffset(text: string): number | null {
+  const millis = parseDuration(text.replace(/^\s*[+-]/, ''));
+  return millis !== null && /^\s*-/.test(text) ? -millis : millis;
+}

@@ -7,6 +7,8 @@
  */
 import { counted, describeDuration } from '../lib/text/quantities.ts';
 import { shellQuoted } from '../lib/text/shell-quoted.ts';
+import { DELAY_MILLIS_MAX, validateDueAt } from './due-at.ts';
+import type { DueAt } from './due-at.ts';
 import { derivedFilter } from './query/derived-stream.ts';
 import type { Filter } from './query/filter.ts';
 import { limits } from './limits.ts';
@@ -70,6 +72,8 @@ export interface GroupSettings extends GroupNumbers {
    * can change its delay, but cannot gain or lose one. In a request, 0 means no delay.
    */
   readonly delayMillis?: number;
+  /** Each event is delivered at the time in this field. It cannot be added, removed or changed. */
+  readonly dueAt?: DueAt;
 }
 
 /**
@@ -110,14 +114,16 @@ export interface GroupStats {
   readonly parked: number;
   /** Redeliveries since the consumer group last started to run. */
   readonly redeliveries: number;
-  /** Events that the consumer group still has to handle. With a delay, only due ones count. */
+  /** Events that the consumer group still has to handle. Only those that are due count. */
   readonly lagEvents: number;
+  /** With due times: the events that are not due yet, including those that were removed since. */
+  readonly waitingEvents?: number | undefined;
   /**
    * Whether there was no time to count all events, so that the true lag may be less than
    * `lagEvents`.
    */
   readonly lagIsUpperBound: boolean;
-  /** Age of the oldest event that is not known to be settled, less the delay. 0: there is none. */
+  /** How long the oldest event that is not known to be settled has been due. 0: there is none. */
   readonly lagMillis: number;
   /** Null means that the consumer group can go on. */
   readonly stall: GroupStall | null;
@@ -127,11 +133,11 @@ export interface GroupStats {
   readonly replaying?: number | undefined;
   /** It is set while the consumer group skips new events, because it starts at a future time. */
   readonly startWarning?: string | undefined;
-  /** With a delay: the events that were removed before the consumer group got to them. */
+  /** With a delay or due times: the events that were removed before the group got to them. */
   readonly removedEvents?: number | undefined;
   /**
-   * With a delay: up to this many more events were removed. Too little is left of them to tell
-   * whether the consumer group would have got them.
+   * Up to this many more events were removed. Too little is left of them to tell whether the
+   * consumer group would have got them.
    */
   readonly possiblyRemovedEvents?: number | undefined;
 }
@@ -148,6 +154,8 @@ export interface ParkedFilter {
 export interface SeekOutcome {
   /** The consumer group goes on after this position (of a stream: revision); null: at the start. */
   readonly after: number | null;
+  /** With due times, in place of `after`: the events that are due from this time go on. */
+  readonly dueFrom?: string | undefined;
   /** At most this many events that the consumer group has passed are delivered. */
   readonly repeatedMax: number;
   /** At most this many events that it has not settled are skipped. */
@@ -190,9 +198,6 @@ export const GROUP_RANGES: { readonly [Name in keyof GroupNumbers]: SettingRange
   bufferEvents: { min: 1, max: 10_000, standard: 1_000 },
 };
 
-/** The longest delay of a consumer group. */
-export const DELAY_MILLIS_MAX = 3_650 * 24 * HOUR;
-
 /** Events that all consumers of one consumer group may hold together. */
 export const HELD_EVENTS_MAX = 100_000;
 
@@ -222,6 +227,8 @@ export const WEBHOOK_RANGES = {
 
 /** Name prefix of the streams that hold the state of consumer groups. */
 export const GROUP_STREAMS = '$group-';
+/** Name prefix of the streams in which consumer groups with due times keep their schedules. */
+export const SCHEDULE_STREAMS = '$graveyar-schedule-';
 /** Ends the name of the stream with parked events. No consumer group's name may end with it. */
 const PARKED_SUFFIX = '-parked';
 export const GROUP_NAME_BYTES_MAX = 256;
@@ -242,7 +249,7 @@ export function validateGroupSource(source: GroupSource, field: string): void {
   const { streamId } = source;
   validateStreamId(streamId, () => `${field}.stream_id`);
   // Each checkpoint would be an event to settle, and cause the next one.
-  if (streamId.startsWith(GROUP_STREAMS) && !streamId.endsWith(PARKED_SUFFIX)) {
+  if (isGroupState(streamId) && !isParkedStream(streamId)) {
     throw invalidArgument(`${field}.stream_id`, 'holds the checkpoints of a consumer group', 'any other stream');
   }
 }
@@ -299,6 +306,10 @@ export function validateGroupSettings(settings: GroupSettings, field: string): v
       `at most ${describeDuration(DELAY_MILLIS_MAX)}`,
     );
   }
+  if (settings.dueAt !== undefined) {
+    validateDueAt(settings.dueAt, `${field}.due_at`);
+    if (delayMillis > 0) throw invalidArgument(`${field}.delay_millis`, 'cannot be set with due_at', 'its offset');
+  }
   const { strategy, tagPrefix, consumersMax, inFlightMax, firstRetryMillis, longestRetryMillis } = settings;
   validateText(tagPrefix, strategy === 'by-tag' ? 1 : 0, limits.tagBytes, () => `${field}.tag_prefix`);
   if (settings.parkedPolicy === 'hold' && !isKeyed(settings)) {
@@ -327,16 +338,30 @@ export function retryDelay({ firstRetryMillis, longestRetryMillis }: GroupNumber
   return Math.min(longestRetryMillis, firstRetryMillis * 2 ** Math.min(refusals - 1, 30));
 }
 
-/** Returns the warning about events that were removed during a delay, or null without any. */
+/** Says why an event is parked whose handler has asked for a retry beyond the limit. */
+export function tooLateReason(ownReason: string): string {
+  const advice = 'to wait longer, put the time into an event, and use a consumer group with the setting dueAt';
+  return `a retry can wait an hour at most; ${advice}${ownReason === '' ? '' : `; the handler said: ${ownReason}`}`;
+}
+
+/** Whether these settings let events wait until they are due. */
+export function waitsUntilDue(settings: {
+  readonly delayMillis?: number | undefined;
+  dueAt?: object | undefined;
+}): boolean {
+  return (settings.delayMillis ?? 0) > 0 || settings.dueAt !== undefined;
+}
+
+/** Returns the warning about events that were removed before they were due, or null without any. */
 export function removalWarning(stats: Pick<GroupStats, 'removedEvents' | 'possiblyRemovedEvents'>): string | null {
   const { removedEvents: certain = 0, possiblyRemovedEvents: possible = 0 } = stats;
   if (certain + possible === 0) return null;
   if (certain === 0) {
     const doubt = 'too little is left to tell whether this consumer group has missed any';
-    return `removed from the store during the delay: ${counted(possible, 'event')}; ${doubt}`;
+    return `removed from the store before they were due: ${counted(possible, 'event')}; ${doubt}`;
   }
   const events = `${possible === 0 ? '' : `${countText(certain)} to `}${counted(certain + possible, 'event')}`;
-  return `removed before delivery: ${events}; keep events longer than the delay`;
+  return `removed before delivery: ${events}; keep events until they are due`;
 }
 
 /** Whether events of the same stream (or tag) are delivered one at a time, in order. */
@@ -350,6 +375,11 @@ export const CORRELATION_ID = '$correlationId';
 /** Returns whether events are ordered by their {@link CORRELATION_ID}. */
 export function isByCorrelation({ strategy, tagPrefix }: Pick<GroupSettings, 'strategy' | 'tagPrefix'>): boolean {
   return strategy === 'by-tag' && tagPrefix === CORRELATION_ID;
+}
+
+/** Returns whether the stream has any state of a consumer group. */
+export function isGroupState(streamId: string): boolean {
+  return streamId.startsWith(GROUP_STREAMS) || streamId.startsWith(SCHEDULE_STREAMS);
 }
 
 /** Returns whether the stream has the parked events of a consumer group. */

@@ -22,6 +22,9 @@ export const FIELD_ERASURE_LEVEL = 9;
  */
 export const SECOND_VERSION_LEVEL = 9;
 
+/** The level at which a consumer group can take due times from its events. */
+export const DUE_TIME_LEVEL = 9;
+
 /** The level of a member that reports none. */
 export const FIRST_LEVEL = 1;
 
@@ -31,6 +34,7 @@ const FEATURES = [
   [WIDER_ERASURE_LEVEL, 'complete erasures'],
   [FIELD_ERASURE_LEVEL, 'erasures of fields'],
   [SECOND_VERSION_LEVEL, 'combined or growing filters of consumer groups, and versions of projections'],
+  [DUE_TIME_LEVEL, 'consumer groups with due times'],
 ] as const;
 
 /** The features that a member of this level cannot run. */

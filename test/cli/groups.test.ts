@@ -54,6 +54,27 @@ describe('graveyar groups', () => {
     expect((await graveyar('groups', 'show', 'later')).stdout).toContain('from time    2100-01-01T00:00:00');
   });
 
+  it('creates, seeks and deletes a consumer group with due times', async () => {
+    const create = (...flags: string[]) => graveyar('groups', 'create', 'terms', '--stream', 'terms', ...flags);
+    const refusals = {
+      '--due-at at': 'data.PATH or metadata.PATH',
+      '--due-offset 1d': '--due-offset needs --due-at',
+      '--due-at data.at --due-offset 11y': '--due-offset (in milliseconds)',
+    };
+    for (const [flags, text] of Object.entries(refusals))
+      expect(await create(...flags.split(' '))).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining(text) as unknown,
+      });
+    expect(await create('--due-at', 'data.at', '--due-offset', '-3d')).toMatchObject({ code: 0 });
+    for (const year of [2001, 2101])
+      await graveyar('append', 'terms', '--type', 'x', '--data', `{"at":"${year}-01-04T00:00Z"}`);
+    const sought = await graveyar('groups', 'seek', 'terms', '--to-end', '--yes');
+    expect(sought.stdout).toMatch(/with the events that are due from 2.*\n.*skips at most 1 event/);
+    expect((await graveyar('groups', 'show', 'terms')).stdout).toMatch(/not due yet +1 event\nnext due +2101-01-01T/);
+    expect((await graveyar('groups', 'delete', 'terms', '--yes')).stdout).toMatch(/with --from-time 2\S+Z\n$/);
+  });
+
   it('kills a command that hangs, with its children, and names invalid flags', async () => {
     await graveyar('groups', 'create', 'slow', '--stream', 'slow');
     await graveyar('append', 'slow', '--type', 'placed');

@@ -104,6 +104,32 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       await eventually('the replayed event', () => ages.length > 0);
     });
 
+    it('delivers each event at its due time, through a change of the leader', async () => {
+      await client.groups.create('g', { settings: { dueAt: { metadata: 'at' } } });
+      const timed = (millis: number): NewEvent => ({
+        type: 'timed',
+        metadata: { at: new Date(Date.now() + millis).toISOString() },
+      });
+      const early: number[] = [];
+      const revisions = new Set<number>();
+      const note = (one: RecordedEvent): void => {
+        const { at } = JSON.parse(Buffer.from(one.metadata).toString()) as { at: string };
+        if (Date.now() < Date.parse(at)) early.push(one.revision);
+        revisions.add(one.revision);
+      };
+      await client.append('gone', [timed(3_000_000)]);
+      await client.deleteStream('gone');
+      await client.append('a', [timed(3_600_000), timed(900), timed(600), timed(-5000), { type: 'untimed' }]);
+      workerOfTest(client.consume('g', note));
+      await subject.changeLeader();
+      const settled = { waitingEvents: 1, lagEvents: 0, parked: 1, removedEvents: 1 };
+      await expect.poll(() => client.groups.get('g'), { timeout: 30_000 }).toMatchObject(settled);
+      expect([early, [...revisions].toSorted((a, b) => a - b)]).toEqual([[], [1, 2, 3]]);
+      expect(await client.groups.seek('g', { after: 'start' })).toMatchObject({ repeatedMax: 4, parkedAgain: 1 });
+      await expect.poll(() => client.groups.get('g'), { timeout: 30_000 }).toMatchObject(settled);
+      await client.groups.delete('g');
+    });
+
     it('names an invalid setting', async () => {
       const refused = client.groups.create('g', { settings: { inFlightMax: 1001 } });
       await expect(refused).rejects.toBeInstanceOf(InvalidArgumentError);
@@ -117,7 +143,7 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
     it('retries after any delay that a policy computes', async () => {
       await client.groups.create('g', { stream: 'a', settings: { firstRetryMillis: 1 } });
       await appendNumbers(client, ['a'], 1);
-      const delays = [1.5, -1, NaN, Infinity];
+      const delays = [1.5, -1, NaN, 3_600_000];
       const worker = client.consume('g', () => Promise.reject(new Error('never')), {
         onError: () => ({ action: 'retry', delayMillis: delays.shift() ?? 0 }),
       });

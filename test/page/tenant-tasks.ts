@@ -5,6 +5,36 @@ import { expect, onTestFinished } from 'vitest';
 import type { Tasks } from './event-tasks.ts';
 
 export const TENANT_TASKS: Tasks = {
+  'creates a consumer group with due times as a tenant, and seeks it': async (admin) => {
+    const { client } = admin.site;
+    const visitor = await admin.tenant('terms', [{ actions: ['read', 'group-admin'], streams: 'term-*' }]);
+    await client.append(
+      'term-1',
+      ['2001', '2101'].map((year) => ({ type: 'agreed', data: { at: `${year}-01-04T12:00Z` } })),
+    );
+    await visitor.follow('Consumer groups');
+    await visitor.press('New consumer group');
+    await visitor.fill({ Name: 'terms', 'Stream prefix': 'term-', 'Due time': 'at' });
+    await visitor.press('Create');
+    await visitor.sees('data.PATH or metadata.PATH');
+    await visitor.fill({ 'Due time': 'data.at', Offset: '-3d' });
+    await visitor.inspect();
+    await visitor.press('Create');
+    await visitor.sees(/3 days before the time in data\.at/);
+    await visitor.sees(/Not due yet: 1 event/);
+    await visitor.press('Seek');
+    await visitor.choose('Go on', 'With new events');
+    await visitor.press('Preview');
+    await visitor.sees(/skips at most 1 event/);
+    await visitor.press('Seek');
+    await visitor.sees('The progress is set');
+    expect(await client.groups.get('terms')).toMatchObject({
+      lagEvents: 0,
+      nextDueTime: new Date('2101-01-01T12:00Z'),
+    });
+    await client.groups.delete('terms');
+  },
+
   'creates a consumer group with a delay as a tenant, and changes the delay': async (admin) => {
     const delay = async (): Promise<unknown> => (await admin.site.client.groups.get('reminders')).settings.delayMillis;
     const visitor = await admin.tenant('dunning', [{ actions: ['read', 'group-admin'], streams: 'bill-*' }]);

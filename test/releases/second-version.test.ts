@@ -19,6 +19,7 @@ it('refuses each option while it leads, and those that it would misread while it
   const gated = [
     () => client.groups.ensure('both', { filter: both }),
     () => client.groups.ensure('growing', types('a', 'b')),
+    () => client.groups.ensure('timed', { stream: 'none', settings: { dueAt: { data: 'at' } } }),
     () => client.serverProjections.ensure('p', 'fromAll().when({ $any() {} })', { version: 1 }),
   ];
   const event = { type: 'a', data: { old: 1 } };
@@ -50,6 +51,6 @@ it('refuses each option while it leads, and those that it would misread while it
   for (const call of gated) await call();
   await lead(third);
   await client.append('other', [{ type: 'a' }, { type: 'b' }]);
-  expect(await Array.fromAsync(client.groups.list(), ({ lagEvents }) => lagEvents)).toEqual([1, 3]);
+  expect(await Array.fromAsync(client.groups.list(), ({ lagEvents }) => lagEvents)).toEqual([1, 3, 0]);
   expect(await client.serverProjections.get('p')).toMatchObject({ deployedVersion: 1 });
 }, 400_000);

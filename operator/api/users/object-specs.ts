@@ -4,12 +4,12 @@
  */
 import * as z from 'zod';
 import {
-  DELAY_MILLIS_MAX,
   GROUP_NAME_BYTES_MAX,
   GROUP_NUMBERS,
   GROUP_RANGES,
   WEBHOOK_RANGES,
 } from '../../../src/domain/consumer-group.ts';
+import { DELAY_MILLIS_MAX } from '../../../src/domain/due-at.ts';
 import { secretName } from '../kubernetes-fields.ts';
 import { rules } from '../member-settings.ts';
 import { clusterReference, userStatus } from './graveyar-user.ts';
@@ -85,6 +85,15 @@ const settings = z.object({
     { min: 1, max: DELAY_MILLIS_MAX },
     'Delivers each event at this age. Adding or removing the delay needs a reset.',
   ),
+  dueAt: z
+    .object({
+      data: text('The path of the field in the data.'),
+      metadata: text('The path of the field in the metadata.'),
+      offsetMillis: whole({ min: -DELAY_MILLIS_MAX, max: DELAY_MILLIS_MAX }, 'It is added to the time in the field.'),
+    })
+    .meta(rules({ rule: 'has(self.data) != has(self.metadata)', message: 'dueAt needs either data or metadata' }))
+    .describe('Delivers each event at the time in one of its fields. Any change needs a reset.')
+    .exactOptional(),
   ...Object.fromEntries(numbers),
 });
 

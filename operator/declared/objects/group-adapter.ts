@@ -9,6 +9,7 @@ import type { ConsumerGroup, NewGroup } from '../../../src/client/consumer-group
 import type { WebhookSettings } from '../../../src/client/consumer-groups/webhook-messages.ts';
 import { GroupExistsError, GroupNotFoundError } from '../../../src/client/errors.ts';
 import { DEFAULT_WEBHOOK } from '../../../src/domain/consumer-group.ts';
+import { dueAtConflict } from '../../../src/domain/due-at.ts';
 import { declaredSettings } from '../../../src/domain/parked-policy.ts';
 import { GROUP_RESOURCE } from '../../api/users/object-definitions.ts';
 import type { Secret } from '../../observe/kinds.ts';
@@ -23,7 +24,7 @@ export const groupAdapter: Adapter<Spec> = {
   noun: 'consumer group',
   missingRight: ({ source }, _, rules) =>
     missingGrant(rules, 'group-admin', source.stream ?? `${source.streamPrefix ?? ''}*`),
-  lossOf: () => 'another source, or adding or removing a delay, discards its progress and its parked events',
+  lossOf: () => 'another source or dueAt, or adding or removing a delay, discards its progress and its parked events',
   secretName: ({ webhook }) => webhook?.secretName,
   find: ({ client, name, call }) =>
     client.groups.get(name, call()).then(storedObjectOf, (error: unknown) => {
@@ -50,10 +51,11 @@ export const groupAdapter: Adapter<Spec> = {
 
 function storedObjectOf(group: ConsumerGroup): StoredObject<Spec> {
   const { source, settings, webhook, stall, consumers, stopped = false } = group;
+  const { dueAt } = settings;
   const activity = webhook === undefined && consumers.length === 0 ? 'no consumers' : 'running';
   const state = stall === null ? activity : 'stalled';
   return {
-    basis: [source, hasDelay(settings)],
+    basis: [source, hasDelay(settings), ...(dueAt === undefined ? [] : [dueAt])],
     owner: webhook?.owner ?? null,
     version: webhook?.version,
     progress: { state: stopped ? 'stopped' : state, lag: group.lagEvents, parked: group.parked },
@@ -72,10 +74,15 @@ function storedObjectOf(group: ConsumerGroup): StoredObject<Spec> {
           isAtEvent: group.delayed > 0 || (webhook.hasAccepted === false && group.inFlight > 0),
         },
     hasBasisOf: (spec) =>
-      ['same', 'more'].includes(relationOf(source, sourceOf(spec))) && hasDelay(settings) === hasDelay(spec.settings),
+      ['same', 'more'].includes(relationOf(source, sourceOf(spec))) &&
+      hasDelay(settings) === hasDelay(spec.settings) &&
+      dueAtConflict(dueAt, spec.settings?.dueAt) === null,
     hasSettingsOf: (spec) =>
       relationOf(source, sourceOf(spec)) === 'same' &&
-      isDeepStrictEqual(settings, declaredSettings(spec.settings ?? {}, settings.parkedPolicy)) &&
+      isDeepStrictEqual(
+        settings,
+        declaredSettings({ ...spec.settings, ...(dueAt && { dueAt }) }, settings.parkedPolicy),
+      ) &&
       hasWebhookOf(group, spec),
   };
 }

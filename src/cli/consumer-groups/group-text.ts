@@ -2,7 +2,7 @@
  * Formats consumer groups for people.
  */
 import type { ConsumerGroup } from '../../client/index.ts';
-import { removalWarning } from '../../domain/consumer-group.ts';
+import { removalWarning, waitsUntilDue } from '../../domain/consumer-group.ts';
 import { grouped, oneLine, renderTable } from '../table.ts';
 import { settingsText } from './settings-flags.ts';
 import { counted, describeDuration } from '../../lib/text/quantities.ts';
@@ -43,9 +43,10 @@ function remarksOn({ name, stall, stopped, sourceWarning, startWarning, nextDueT
 /** A consumer group with its consumers. */
 export function groupText(group: ConsumerGroup): string {
   const { settings, settledUntil, stall, fromTime, sourceWarning, startWarning, replaying = 0 } = group;
-  const hasDelay = settings.delayMillis !== undefined;
+  const hasDelay = waitsUntilDue(settings);
   const events = `${hasDelay ? 'due ' : ''}${group.lagEvents === 1 ? 'event' : 'events'}`;
   const place = 'stream' in group.source ? 'revision' : 'position';
+  const settled = settledUntil === null ? 'nothing yet' : `until ${place} ${grouped(settledUntil)}`;
   const lines = [
     ['group', group.name],
     ...(stall === null ? [] : [['stalled', `${stall.reason}: ${stall.message}`]]),
@@ -54,7 +55,7 @@ export function groupText(group: ConsumerGroup): string {
     ...[sourceWarning, startWarning].flatMap((warning) => (warning === undefined ? [] : [['warning', warning]])),
     ...(fromTime === undefined ? [] : [['from time', fromTime.toISOString()]]),
     ['strategy', settings.strategy === 'by-tag' ? `by-tag, ${settings.tagPrefix}…` : settings.strategy],
-    ['settled', settledUntil === null ? 'nothing yet' : `until ${place} ${grouped(settledUntil)}`],
+    ...(settings.dueAt === undefined ? [['settled', settled]] : []),
     ['lag', `${lagText(group)} ${events}, ${age(group.lagMillis)}`],
     ...delayLines(group),
     ['in flight', grouped(group.inFlight)],
@@ -76,9 +77,10 @@ export function groupText(group: ConsumerGroup): string {
 }
 
 function delayLines(group: ConsumerGroup): string[][] {
-  if (group.settings.delayMillis === undefined) return [];
+  if (!waitsUntilDue(group.settings)) return [];
   const warning = removalWarning(group);
   return [
+    ...(group.waitingEvents === undefined ? [] : [['not due yet', counted(group.waitingEvents, 'event')]]),
     ['next due', group.nextDueTime?.toISOString() ?? 'no event found'],
     ...(warning === null ? [] : [['warning', warning]]),
   ];

@@ -20,7 +20,7 @@ import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { groupsTable, groupText } from './group-text.ts';
 import { addParkedCommands } from './parked-commands.ts';
-import { addSettingsFlags, settingsOf, throwWithFlag } from './settings-flags.ts';
+import { addDueFlags, addSettingsFlags, settingsOf, throwWithFlag } from './settings-flags.ts';
 import type { SettingsFlags } from './settings-flags.ts';
 import { addSteeringCommands } from './steering-commands.ts';
 import { addWebhookCommand, addWebhookFlags, newWebhook, secretLine } from './webhook-command.ts';
@@ -46,6 +46,7 @@ Examples:
   graveyar groups create mailer --type-prefix order- --from-end
   graveyar groups create invoices --strategy by-tag --tag-prefix customer: --after-parked hold
   graveyar groups create unpaid --type order-placed --delay 30m
+  graveyar groups create dunning --type invoice-issued --due-at data.dueAt --due-offset 3d
   graveyar groups create crm --webhook https://crm.example.com/events
   graveyar groups webhook crm --rotate-secret
   graveyar groups list
@@ -77,8 +78,14 @@ export function addGroupsCommand(program: Command, terminal: Terminal): void {
     .option('--stream <stream>', 'deliver only the events of this one stream (default: all streams)')
     .option('--from-end', 'deliver only events that are appended from now on')
     .option('--after <number>', 'begin after this position, or with --stream after this revision', countArgument)
-    .option('--from-time <time>', 'begin with the first event at or after this time (ISO 8601)');
-  addSettingsFlags(addFilterFlags(create)).option('--webhook <url>', 'let the server push the events to this URL');
+    .option(
+      '--from-time <time>',
+      'begin with the first event that was created, or with --due-at is due, at or after this time (ISO 8601)',
+    );
+  addDueFlags(addSettingsFlags(addFilterFlags(create))).option(
+    '--webhook <url>',
+    'let the server push the events to this URL',
+  );
   addServerFlags(addWebhookFlags(create)).action((name: string, flags: CreateFlags) =>
     withClient(flags, terminal, async (client) => {
       const webhook = newWebhook(flags);

@@ -5,10 +5,12 @@ import { InvalidArgumentError as InvalidFlag, Option } from 'commander';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from '../../client/index.ts';
 import type { GroupSettings } from '../../client/index.ts';
-import { formatDuration } from '../../config/duration.ts';
+import { formatDuration, parseOffset } from '../../config/duration.ts';
 import { parseWord } from '../../config/word.ts';
+import { dueAtNamed, dueFieldOf } from '../../domain/due-at.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { shellQuoted } from '../../lib/text/shell-quoted.ts';
 import { countArgument, durationArgument } from '../server-address.ts';
 
 /** The flags, as commander passes them. Times in milliseconds. */
@@ -26,6 +28,8 @@ export interface SettingsFlags {
   readonly checkpointInterval?: number;
   readonly buffer?: number;
   readonly delay?: number;
+  readonly dueAt?: string;
+  readonly dueOffset?: number;
 }
 
 /** Adds the flags. */
@@ -83,6 +87,17 @@ export function addSettingsFlags(command: Command): Command {
     );
 }
 
+/** Adds the flags for due times, which only a new consumer group can get. */
+export function addDueFlags(command: Command): Command {
+  return command
+    .option('--due-at <field>', 'deliver each event at the time in this field, such as data.dueAt or metadata.remindAt')
+    .option('--due-offset <duration>', 'add this to the time of --due-at, such as 14d or -1h', (text) => {
+      const millis = parseOffset(text);
+      if (millis === null) throw new InvalidFlag('It must be a duration like 14d or -1h; there are no months.');
+      return millis;
+    });
+}
+
 function wordFlag(flags: string, description: string, words: readonly string[]): Option {
   return new Option(flags, description).choices(words).argParser((text) => {
     const word = parseWord(text, words);
@@ -106,31 +121,42 @@ const FLAGS: { readonly [Name in keyof GroupSettings]-?: keyof SettingsFlags } =
   checkpointMillis: 'checkpointInterval',
   bufferEvents: 'buffer',
   delayMillis: 'delay',
+  dueAt: 'dueAt',
 };
 const NAMES = Object.keys(FLAGS) as readonly (keyof GroupSettings)[];
 
 /** The settings of the flags that are given. */
 export function settingsOf(flags: SettingsFlags): Partial<GroupSettings> {
-  return Object.fromEntries(
-    NAMES.map((name) => [name, flags[FLAGS[name]]] as const).filter(([, value]) => value !== undefined),
-  );
+  const { dueAt, dueOffset } = flags;
+  if (dueAt === undefined && dueOffset !== undefined)
+    throw new CommandFailure('--due-offset needs --due-at', EXIT.usage);
+  const given = NAMES.map((name) => [name, flags[FLAGS[name]]] as const).filter(([, value]) => value !== undefined);
+  return {
+    ...Object.fromEntries(given),
+    ...(dueAt !== undefined && { dueAt: dueAtNamed(dueAt, dueOffset, '--due-at') }),
+  };
 }
 
 /** All settings except the strategy and tag prefix, formatted as flags. */
 export function settingsText(settings: GroupSettings): string {
   const names = NAMES.filter((name) => name !== 'strategy' && name !== 'tagPrefix' && name in settings);
-  const valueOf = (name: keyof GroupSettings): string =>
-    name.endsWith('Millis') ? formatDuration(Number(settings[name])) : String(settings[name]);
-  return names.map((name) => `${flagOf(name)} ${valueOf(name)}`).join(' ');
+  const valueOf = (name: keyof GroupSettings): string => {
+    if (name === 'dueAt') return shellQuoted(dueFieldOf(settings.dueAt ?? {}));
+    return name.endsWith('Millis') ? formatDuration(Number(settings[name])) : String(settings[name]);
+  };
+  const { offsetMillis = 0 } = settings.dueAt ?? {};
+  const offset = ` --due-offset ${offsetMillis < 0 ? '-' : ''}${formatDuration(Math.abs(offsetMillis))}`;
+  return names.map((name) => `${flagOf(name)} ${valueOf(name)}`).join(' ') + (offsetMillis === 0 ? '' : offset);
 }
 
 /** Rethrows the error. If the server rejected a setting, the error names its flag. */
 export function throwWithFlag(error: unknown): never {
   if (!(error instanceof InvalidArgumentError)) throw error;
   const field = error.field.replaceAll('_', '').toLowerCase();
-  const name = NAMES.find((one) => field === `settings.${one.toLowerCase()}`);
+  const name = NAMES.find((one) => `${field}.`.startsWith(`settings.${one.toLowerCase()}.`));
   if (name === undefined) throw error;
-  const flag = name.endsWith('Millis') ? `${flagOf(name)} (in milliseconds)` : flagOf(name);
+  const own = field.endsWith('offsetmillis') ? '--due-offset' : flagOf(name);
+  const flag = field.endsWith('millis') ? `${own} (in milliseconds)` : own;
   throw new CommandFailure(error.message.replace(error.field, flag), EXIT.usage, { cause: error });
 }
 

@@ -34,10 +34,13 @@ const OTHER_NUMBERS =
 /** Adds the commands to `graveyar groups`. */
 export function addSteeringCommands(groups: Command, terminal: Terminal): void {
   addServerFlags(groups.command('seek').description('repeat or skip events of a consumer group').argument('<name>'))
-    .option('--to-time <time>', 'go on with the first event at or after this time (ISO 8601)')
+    .option(
+      '--to-time <time>',
+      'go on with the first event that was created, or with due times is due, at or after this time (ISO 8601)',
+    )
     .option('--after <number>', 'go on after this position, or for one stream after this revision', countArgument)
     .option('--to-start', 'go on with the first event')
-    .option('--to-end', 'go on with the events that are appended from now on')
+    .option('--to-end', 'go on with the events that are appended, or with due times are due, from now on')
     .option('--dry-run', 'only say what the seek would do')
     .option('--yes', 'do not ask for confirmation')
     .action((name: string, flags: SeekFlags) => seek(name, flags, terminal));
@@ -62,11 +65,12 @@ async function seek(name: string, flags: SeekFlags, terminal: Terminal): Promise
       if (flags.dryRun === true) return write(terminal.stdout, `${seekEffects(plan)} Nothing was done.\n`);
       await confirm(`${seekEffects(plan)} Set the progress of consumer group "${name}"?`, flags, terminal);
       // The events that have arrived during the question were not counted, so they are not skipped.
-      if (after === 'end') after = plan.after ?? 'start';
+      if (after === 'end') after = plan.dueFrom === undefined ? (plan.after ?? 'start') : new Date(plan.dueFrom);
     }
     const outcome = await groups.seek(name, { after }, options);
     const place = outcome.after === null ? 'with the first event' : `after ${outcome.after}`;
-    await write(terminal.stdout, `progress set: ${name} goes on ${place}\n${seekEffects(outcome)}\n`);
+    const where = outcome.dueFrom === undefined ? place : `with the events that are due from ${outcome.dueFrom}`;
+    await write(terminal.stdout, `progress set: ${name} goes on ${where}\n${seekEffects(outcome)}\n`);
   });
 }
 

@@ -4,14 +4,17 @@
 import { setMaxListeners } from 'node:events';
 import { DELIVERY } from '../../lib/protobuf/tags.ts';
 import { RequestReader, skip } from '../../wire/request-reader.ts';
-import { GROUP_RANGES } from '../../domain/consumer-group.ts';
+import { GROUP_RANGES, tooLateReason } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkKeys, checkWord, invalid } from '../arguments.ts';
 import { RecordedEvent, readEvent } from '../read/recorded-event.ts';
 
 /** What happens to an event that was not handled. */
 export type Refusal =
-  /** It is delivered again, after an hour at most. Default: the consumer group's growing delay. */
+  /**
+   * It is delivered again. Default: after the consumer group's growing delay. With a delay of more
+   * than an hour, the event is parked instead: use the setting `dueAt` for that.
+   */
   | { readonly action: 'retry'; readonly delayMillis?: number; readonly reason?: string }
   /** It is set aside until it is replayed or discarded. */
   | { readonly action: 'park'; readonly reason?: string }
@@ -128,6 +131,9 @@ const REASON_LENGTH = 340;
 
 /** The message of a refusal. */
 export function refusalMessage(delivery: number, refusal: Refusal): RefusalMessage {
+  // A server of 0.8.0 would end the consumer for such a delay.
+  if (refusal.action === 'retry' && (refusal.delayMillis ?? 0) > GROUP_RANGES.longestRetryMillis.max)
+    return refusalMessage(delivery, { action: 'park', reason: tooLateReason(refusal.reason ?? '') });
   const reason = (refusal.reason ?? '').slice(0, REASON_LENGTH).toWellFormed();
   return { delivery, action: actionOf(refusal), reason };
 }
@@ -138,6 +144,5 @@ function actionOf(refusal: Refusal): RefusalMessage['action'] {
   const { delayMillis } = refusal;
   if (delayMillis === undefined || Number.isNaN(delayMillis)) return undefined;
   // Delays are computed, with jitter and powers. An error here would end the consumer.
-  const retryAfterMillis = Math.min(Math.max(0, Math.ceil(delayMillis)), GROUP_RANGES.longestRetryMillis.max);
-  return { $case: 'retryAfterMillis', retryAfterMillis };
+  return { $case: 'retryAfterMillis', retryAfterMillis: Math.max(0, Math.ceil(delayMillis)) };
 }

@@ -2,8 +2,10 @@
  * Converts consumer groups to and from their messages.
  */
 import { randomUUID } from 'node:crypto';
-import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
+import { GROUP_NUMBERS, GROUP_RANGES, waitsUntilDue } from '../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupStats, StallReason } from '../../domain/consumer-group.ts';
+import { plainDueAt } from '../../domain/due-at.ts';
+import type { DueAt } from '../../domain/due-at.ts';
 import { compareFilters } from '../../domain/query/added-types.ts';
 import type { FilterRelation } from '../../domain/query/added-types.ts';
 import type { Filter } from '../../domain/query/filter.ts';
@@ -44,7 +46,8 @@ type SourceWith<F> =
 export type NewGroup = SourceInput & {
   /**
    * Begins after this position (of a stream: revision); `end`: with new events only; a time: with
-   * the first event created then or later. Default: the first event.
+   * the first event created then or later, or with `dueAt` the events that are due from then on.
+   * Default: the first event.
    */
   readonly after?: number | 'end' | ReadTime | null | undefined;
   /** The store that `after` belongs to. Default: any. */
@@ -59,7 +62,8 @@ export type NewGroup = SourceInput & {
 export interface GroupSeek {
   /**
    * After this position (of a stream: revision); `start`: with the first event; `end`: with new
-   * events only; a time: with the first event created then or later.
+   * events only; a time: with the first event created then or later. With `dueAt`, a time is a due
+   * time, `end` is the present, and no event is skipped before it is due.
    */
   readonly after: number | 'start' | 'end' | ReadTime;
   /** The store that `after` belongs to. Default: any. */
@@ -77,13 +81,13 @@ export interface ConsumerGroup extends GroupStats {
   readonly settings: GroupSettings;
   /** In the order in which they joined. */
   readonly consumers: readonly { readonly name: string; readonly inFlight: number }[];
-  /** Every event up to this position (of a stream: revision) is settled; null: none. */
+  /** Every event up to this position (of a stream: revision) is settled. Null with `dueAt`. */
   readonly settledUntil: number | null;
   /** It is set if the server pushes the events. */
   readonly webhook?: Webhook;
   /** It is set if the consumer group begins at a time. Earlier events are not delivered. */
   readonly fromTime?: Date;
-  /** With a delay: when the next event becomes due, if there is one. */
+  /** With a delay or `dueAt`: when the next event becomes due, if there is one. */
   readonly nextDueTime?: Date;
 }
 
@@ -99,7 +103,7 @@ export function creationMessage(name: string, group: NewGroup): CreateWebhookReq
   const settings = settingsMessage(group.settings ?? {});
   const message = {
     name: checkText(name, 'name'),
-    ...(hasDelay(settings) ? { source: undefined, delayedSource: source } : { source }),
+    ...(waitsUntilDue(settings) ? { source: undefined, delayedSource: source } : { source }),
     start: startMessage(group.after),
     store: group.store ?? undefined,
     settings,
@@ -126,7 +130,7 @@ export function hasDelay(settings: Pick<SettingsMessage, 'delayMillis'> | undefi
 
 /** The message of settings. Those that are missing are not set. Throws InvalidArgumentError. */
 export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessage {
-  checkKeys(settings, ['strategy', 'parkedPolicy', 'tagPrefix', 'delayMillis', ...GROUP_NUMBERS], 'settings');
+  checkKeys(settings, ['strategy', 'parkedPolicy', 'tagPrefix', 'delayMillis', 'dueAt', ...GROUP_NUMBERS], 'settings');
   const { strategy, parkedPolicy, tagPrefix } = settings;
   const numbers = GROUP_NUMBERS.map((name) => [name, checkNumber(settings[name], name)] as const);
   return {
@@ -138,7 +142,16 @@ export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessa
         : PARKED_POLICIES[checkWord(parkedPolicy, wordsOf(PARKED_POLICIES), 'settings.parkedPolicy')],
     tagPrefix: tagPrefix === undefined ? undefined : checkText(tagPrefix, 'settings.tagPrefix'),
     delayMillis: checkOptionalWhole(settings.delayMillis, 'settings.delayMillis'),
+    dueAt: settings.dueAt === undefined ? undefined : checkDueAt(settings.dueAt),
   };
+}
+
+function checkDueAt(dueAt: DueAt): DueAt {
+  checkKeys(dueAt, ['data', 'metadata', 'offsetMillis'], 'settings.dueAt');
+  const { offsetMillis = 0, ...paths } = plainDueAt(dueAt);
+  for (const [part, path] of Object.entries(paths)) checkText(path, `settings.dueAt.${part}`);
+  if (Number.isSafeInteger(offsetMillis)) return dueAt;
+  throw invalid('settings.dueAt.offsetMillis', 'is not a whole number', 'milliseconds');
 }
 
 /** Says how the wanted source differs from that of an existing consumer group. */
@@ -198,14 +211,16 @@ function settingsOf(message: SettingsMessage | undefined): GroupSettings {
     parkedPolicy,
     tagPrefix = '',
     delayMillis,
+    dueAt,
     ...numbers
-  } = message ?? { strategy: 0, parkedPolicy: 0 };
+  } = message ?? { strategy: 0, parkedPolicy: 0, dueAt: undefined };
   return {
     ...(numbers as Omit<GroupSettings, 'strategy' | 'parkedPolicy' | 'tagPrefix'>),
     strategy: wordOf(STRATEGIES, strategy) ?? 'ordered',
     parkedPolicy: wordOf(PARKED_POLICIES, parkedPolicy) ?? 'continue',
     tagPrefix,
     ...(delayMillis !== undefined && { delayMillis }),
+    ...(dueAt !== undefined && { dueAt: plainDueAt(dueAt) }),
   };
 }
 

@@ -2,6 +2,7 @@
  * Creates, changes and observes consumer groups.
  */
 import { DEFAULT_WEBHOOK } from '../../domain/consumer-group.ts';
+import { dueAtConflict } from '../../domain/due-at.ts';
 import { declaredSettings } from '../../domain/parked-policy.ts';
 import type { GroupSettings, LastCheckpoint, ParkedFilter, SeekOutcome } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService as SERVICE } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
@@ -10,7 +11,7 @@ import type {
   SearchParkedResponse,
   UnparkResponse,
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { callOf, checkText } from '../arguments.ts';
+import { callOf, checkText, invalid } from '../arguments.ts';
 import type { RpcCaller } from '../connection/caller.ts';
 import type { CallOptions } from '../client-options.ts';
 import { GraveyarError, GroupExistsError, GroupNotFoundError } from '../errors.ts';
@@ -70,8 +71,9 @@ export class GroupsClient {
    * Creates a consumer group, or gives the existing one these settings, and the defaults for all
    * others. An existing group keeps its progress, so `after` counts only for a new one. Its filter
    * gains the types that it lacks, and stays as it is if only some of its types are named. Rejects
-   * with GroupExistsError for any other change of the source, and to gain or lose a delay.
-   * Its webhook and its parked policy stay unless you name them. A stopped group stays stopped.
+   * with GroupExistsError for any other change of the source, to gain or lose a delay, and for
+   * another `dueAt`. Its webhook and its parked policy stay unless you name them. A stopped group
+   * stays stopped.
    */
   async ensure(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const left = timeLeft(this.#caller.settings.clock, options, 'the set-up of the consumer group');
@@ -86,17 +88,22 @@ export class GroupsClient {
       const found = `consumer group "${name}" exists with the source ${JSON.stringify(existing.source)}`;
       throw new GroupExistsError(`${found}, which can only gain types: use another name, or delete the group`, name);
     }
-    if (hasDelay(existing.settings) !== hasDelay(group.settings)) {
-      const found = `consumer group "${name}" exists, and cannot ${hasDelay(group.settings) ? 'gain a' : 'lose its'} delay`;
+    const { dueAt, ...settings } = group.settings ?? {};
+    const conflict =
+      hasDelay(existing.settings) === hasDelay(settings)
+        ? dueAtConflict(existing.settings.dueAt, dueAt)
+        : `cannot ${hasDelay(settings) ? 'gain a' : 'lose its'} delay`;
+    if (conflict !== null) {
+      const found = `consumer group "${name}" exists, and ${conflict}`;
       throw new GroupExistsError(`${found}: use another name, or delete the group`, name);
     }
     const { kind } = source ?? delayedSource ?? {};
     if ((relation === 'more' || relation === 'overlapping') && kind?.$case === 'all')
       await this.#caller.call(SERVICE.addGroupTypes, { name, filter: kind.all.filter }, nextCall(), 'append');
     this.#warnOf(existing.sourceWarning, existing.startWarning);
-    const given = (settings: object): object =>
-      Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
-    await this.update(name, declaredSettings(given(group.settings ?? {}), existing.settings.parkedPolicy), nextCall());
+    const given = (values: object): object =>
+      Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined));
+    await this.update(name, declaredSettings(given(settings), existing.settings.parkedPolicy), nextCall());
     if (group.webhook === undefined) return;
     await this.setWebhook(name, { ...DEFAULT_WEBHOOK, headers: {}, ...given(group.webhook) }, nextCall());
   }
@@ -118,6 +125,9 @@ export class GroupsClient {
   /** Changes the given settings. If any of them changes, consumers connect again by themselves. */
   async update(name: string, settings: Partial<GroupSettings>, options: CallOptions = {}): Promise<void> {
     const request = { name: checkText(name, 'name'), settings: settingsMessage(settings) };
+    // A server of 0.8.0 would ignore the setting.
+    const conflict = settings.dueAt && dueAtConflict((await this.get(name, options)).settings.dueAt, settings.dueAt);
+    if (conflict) throw invalid('settings.dueAt', `consumer group "${name}" ${conflict}`, 'a new consumer group');
     await this.#caller.call(SERVICE.updateGroup, request, options, 'append');
   }
 

@@ -47,7 +47,10 @@ export function fieldNames(fields: ErasedFields | null | undefined): string[] {
 
 /** Returns whether these fields include the one with this name, or what it lies in. */
 export function hasField(fields: ErasedFields | undefined, name: string): boolean {
-  return fieldNames(fields).some((own) => `${name}.`.startsWith(own.startsWith('tags.') ? own : `${own}.`));
+  return (
+    fields !== undefined &&
+    fieldNames(fields).some((own) => `${name}.`.startsWith(own.startsWith('tags.') ? own : `${own}.`))
+  );
 }
 
 /** Returns the fields in parsed JSON. Returns null if there are none, or if they are invalid. */

@@ -194,7 +194,9 @@ export class ConsumerGroups {
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
   async create({ start, store, imported, ...definition }: GroupCreation, signal: AbortSignal): Promise<void> {
     const directory = await this.#job.current();
-    const after = await startPlace(this.#parts, definition, start, store, signal);
+    // An event of any age may be due after the time.
+    const isByDueTime = start.kind === 'time' && definition.settings.dueAt !== undefined;
+    const after = await startPlace(this.#parts, definition, isByDueTime ? { kind: 'beginning' } : start, store, signal);
     const time = start.kind === 'time' ? { startsAt: start.micros } : {};
     const creation =
       imported === undefined
@@ -236,10 +238,16 @@ export class ConsumerGroups {
     const directory = await this.#job.current();
     const { delayMillis = 0 } = directory.get(request.name).definition.settings;
     const outcome = await this.#changing(directory, directory.seek(request, check, checkPush));
+    if (outcome.dueFrom !== undefined) return outcome;
     const advice = `to go on with the events that became due then, seek to ${describeDuration(delayMillis)} earlier`;
     const isDelayed = delayMillis > 0 && request.to.kind === 'time';
     const delayWarning = isDelayed ? `the time refers to when events were created; ${advice}` : undefined;
     return { ...outcome, startWarning: this.startWarning(request.to) ?? delayWarning };
+  }
+
+  /** See {@link StoreClock.wake}. */
+  wake(): void {
+    this.#parts.storeClock.wake();
   }
 
   /** Returns a warning if the start is a time in the future. */

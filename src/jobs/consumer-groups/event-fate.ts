@@ -4,7 +4,7 @@
  * Invariant: nothing is guessed. A consumer group remembers only the events that it has not
  * settled. So an event that it has passed counts as handled only if it must have been delivered.
  */
-import { GROUP_STREAMS } from '../../domain/consumer-group.ts';
+import { isGroupState } from '../../domain/consumer-group.ts';
 import type { GroupSource } from '../../domain/consumer-group.ts';
 import { mayHaveLostTags } from '../../domain/event.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
@@ -17,6 +17,9 @@ import { EventKeys } from './feed/event-keys.ts';
 import { visibilityOf } from './feed/event-source.ts';
 import type { GroupParts } from './group-runner.ts';
 import { parkedPage } from './parked-page.ts';
+import { dueTimeReader, spanOf } from './schedule/due-time.ts';
+import { LinkStream } from './schedule/link-stream.ts';
+import type { Scheduler, ScheduleStatus } from './schedule/scheduler.ts';
 import type { ServedGroup } from './served-group.ts';
 import type { StoredParkedEvent } from './state/parked-events.ts';
 import { isTooEarly } from './state/records.ts';
@@ -47,6 +50,8 @@ export interface InspectedEvent extends RecordedEvent {
   readonly hasNewerMetadata: boolean;
 }
 
+/** How long a schedule may take to catch up. */
+const SCHEDULE_MILLIS = 200;
 const HIDDEN = "the stream's ACL hides it from the creator of the consumer group";
 const DOUBTS = {
   erasedMatch: 'the consumer group has passed the event, but its filter tests tags, which were erased',
@@ -56,6 +61,8 @@ const DOUBTS = {
   creator: 'the consumer group has passed the event, and delivered it only if its creator could read it then',
   addedType: 'the consumer group has passed the event, perhaps before its filter gained the type',
   seek: 'a seek has skipped the events near this one that were not settled, and the store does not record which',
+  erasedTime: 'the due time was erased, so the event is not delivered, unless that happened before',
+  restart: 'the event was due before the last seek or change of types, and was either settled or skipped',
   start: 'the consumer group has passed the event, but the release that created it did not record its start',
 };
 
@@ -92,11 +99,52 @@ export async function fateIn(
   const { source, seek } = group.definition;
   if (!maySelect(source, event)) return { state: 'not-selected' };
   const place = source.kind === 'stream' ? event.revision : event.position;
+  if (group.scheduler !== null) return scheduledFate(parts, group, group.scheduler, { event, place }, signal);
   const gap = gapAt(group.definition, place, event.createdAt);
   if (gap !== null && seek === undefined) return gap;
-  const known = await listedFate(parts, group, place, signal);
+  const known = await listedFate(parts, group, { place, link: place }, signal);
   if ('state' in known) return known;
-  return gap ?? withDueTime(parts, group, event, await inferredFate(parts, group, event, known));
+  return gap ?? withDelay(parts, group, event, await inferredFate(parts, group, event, known));
+}
+
+/** The fate in a consumer group with due times, whose places are the numbers of its due links. */
+async function scheduledFate(
+  parts: GroupParts,
+  group: ServedGroup,
+  scheduler: Scheduler,
+  { event, place: sourcePlace }: { readonly event: InspectedEvent; readonly place: number },
+  signal: AbortSignal,
+): Promise<Fate> {
+  const { settings, startsAt = 0, startsAfter, seek, typesAdded } = group.definition;
+  if (sourcePlace <= (startsAfter ?? -1)) return { state: 'before-start' };
+  const link = event.position;
+  const micros = dueTimeReader(settings.dueAt ?? {})(event)?.micros;
+  const status = await scheduler.status(parts.clock.monotonicMillis() + SCHEDULE_MILLIS, signal);
+  const { links } = group.runner ?? (await group.idleProgress());
+  let place = links?.entries().find(([, other]) => other === link)?.[0] ?? null;
+  if (micros !== undefined && micros >= startsAt)
+    place ??= await duePlace(parts, group, status, { micros, link }, signal);
+  // A link that is gone was settled or parked, like the places below the first.
+  const known = await listedFate(parts, group, { place: place ?? -1, link }, signal);
+  if ('state' in known) return known;
+  if (micros === undefined) return unknown('erasedTime');
+  if (micros < startsAt) return (seek ?? typesAdded) ? unknown('restart') : { state: 'before-start' };
+  const fate = await inferredFate(parts, group, event, known);
+  return micros > status.until ? withDueTime(fate, micros) : fate;
+}
+
+/** Returns the number of a due link: Infinity if it is yet to be moved, and null if it is gone. */
+async function duePlace(
+  { pipeline }: GroupParts,
+  { definition }: ServedGroup,
+  { until, unmoved, progress }: ScheduleStatus,
+  { micros, link }: Record<'micros' | 'link', number>,
+  signal: AbortSignal,
+): Promise<number | null> {
+  if (micros > until) return Infinity;
+  const due = new LinkStream(pipeline, definition.name, 'due');
+  const place = await due.find({ span: spanOf(micros), position: link }, progress.dueFirst, signal);
+  return place ?? (unmoved.count > 0 && micros >= progress.movedUntil ? Infinity : null);
 }
 
 /** The fate of an event that the start or a seek has left out. Null: they have not. */
@@ -119,7 +167,7 @@ interface Unlisted {
 async function listedFate(
   parts: GroupParts,
   group: ServedGroup,
-  place: number,
+  { place, link }: Record<'place' | 'link', number>,
   signal: AbortSignal,
 ): Promise<Fate | Unlisted> {
   const { runner } = group;
@@ -130,7 +178,7 @@ async function listedFate(
   if (replay?.places.includes(place) === true) return waiting(group, 0);
   const isPassed = place <= (after ?? -1);
   if (state === 'parking') await runner?.flushParked();
-  const parked = isPassed ? await findParked(parts, group, place, signal) : null;
+  const parked = isPassed ? await findParked(parts, group, link, signal) : null;
   if (parked !== null) return parked;
   // The parking could not be stored, so the event will be delivered again.
   if (state === 'parking') return waiting(group, 0);
@@ -138,12 +186,16 @@ async function listedFate(
   return { isPassed, postponedKeys };
 }
 
-async function withDueTime(parts: GroupParts, group: ServedGroup, event: InspectedEvent, fate: Fate): Promise<Fate> {
+async function withDelay(parts: GroupParts, group: ServedGroup, event: InspectedEvent, fate: Fate): Promise<Fate> {
   const { delayMillis } = group.definition.settings;
   if (delayMillis === undefined || fate.state !== 'waiting') return fate;
   if (event.createdAt <= (await parts.storeClock.dueUntil(delayMillis))) return fate;
-  const dueAt = parts.storeClock.dueAt(event.createdAt, delayMillis);
-  return { ...fate, reason: `the event is due at ${new Date(dueAt / 1000).toISOString()}` };
+  return withDueTime(fate, parts.storeClock.dueAt(event.createdAt, delayMillis));
+}
+
+function withDueTime(fate: Fate, micros: number): Fate {
+  if (fate.state !== 'waiting') return fate;
+  return { ...fate, reason: `the event is due at ${new Date(micros / 1000).toISOString()}` };
 }
 
 /** The fate of an event that is neither open nor parked, so that nothing is stored about it. */
@@ -181,7 +233,7 @@ function precedesItsType({ typesAdded }: GroupDefinition, event: RecordedEvent):
 function selects(source: GroupSource, event: RecordedEvent): boolean {
   const { streamId } = event;
   if (source.kind === 'stream') return source.streamId === streamId;
-  if (isSystemStream(streamId) && (!source.includeSystem || streamId.startsWith(GROUP_STREAMS))) return false;
+  if (isSystemStream(streamId) && (!source.includeSystem || isGroupState(streamId))) return false;
   return source.filter === null || matchesFilter(compileFilter(source.filter), event);
 }
 

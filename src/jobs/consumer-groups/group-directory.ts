@@ -9,7 +9,7 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { StreamAppend } from '../../domain/append.ts';
-import { groupStreams } from '../../domain/consumer-group.ts';
+import { groupStreams, waitsUntilDue } from '../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource, LastCheckpoint } from '../../domain/consumer-group.ts';
 import { groupChanged, groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
@@ -24,12 +24,14 @@ import type { GroupParts } from './group-runner.ts';
 import { storeParkings } from './imported-parkings.ts';
 import type { GroupImport } from './imported-parkings.ts';
 import { checkOrderChange } from './order-change.ts';
+import { continuationTime, planAddedTypes, planDueSeek } from './schedule/due-seek.ts';
+import { newSchedule, StoredSchedule } from './schedule/schedule-state.ts';
 import { importEvent, startEvent } from './state/checkpoint-event.ts';
 import { CheckpointStream } from './state/checkpoint-stream.ts';
 import { changeEvent, deletion, GROUPS_STREAM, levelOf, readChange } from './state/records.ts';
 import type { GroupChange, GroupDefinition, UpdatedGroup } from './state/records.ts';
 import type { StoredSeek } from './state/seek-record.ts';
-import { lastCheckpointOf, planSeek } from './seek.ts';
+import { fromTimeFlag, lastCheckpointOf, planSeek } from './seek.ts';
 import type { SeekRequest } from './seek.ts';
 import { ServedGroup } from './served-group.ts';
 import type { GroupWebhooks } from './served-group.ts';
@@ -41,6 +43,9 @@ import { lastEvent, streamEvents } from '../../pipeline/read/stream-reads.ts';
 export const GROUPS_MAX = 10_000;
 /** {@link GROUPS_MAX} bounds the memory of definitions up to this size. */
 const SMALL_DEFINITION_BYTES = 6 * 1024;
+
+/** A deletion waits this long for the schedule. */
+const CATCH_UP_MILLIS = 500;
 
 /** What an update sets. The consumer group keeps what is absent. */
 export interface GroupUpdate extends Pick<GroupDefinition, 'webhook'> {
@@ -103,7 +108,10 @@ export class GroupDirectory implements JobInstance {
       directory.end(notServing('the consumer groups cannot be read'));
       throw error;
     }
-    for (const group of directory.#groups.values()) group.push(parts.webhooks);
+    for (const group of directory.#groups.values()) {
+      group.schedule();
+      group.push(parts.webhooks);
+    }
     return directory;
   }
 
@@ -137,8 +145,14 @@ export class GroupDirectory implements JobInstance {
       const existing = this.#groups.get(name);
       if (existing?.definition.id === id) return;
       if (existing !== undefined) throw groupExists(name);
-      const missed = hasDelay(definition) ? await noneMissed(this.#parts, definition, this.signal) : undefined;
-      await this.#create(definition, after, startEvent(after, missed));
+      const { settings } = definition;
+      const missed = waitsUntilDue(settings) ? await noneMissed(this.#parts, definition, this.signal) : undefined;
+      if (missed === undefined || settings.dueAt === undefined) {
+        await this.#create(definition, after, startEvent(after, missed));
+        return;
+      }
+      await this.#create(definition, after, startEvent(null), newSchedule(name, after, missed));
+      this.get(name).schedule();
     });
   }
 
@@ -153,7 +167,7 @@ export class GroupDirectory implements JobInstance {
       if (existing !== undefined) {
         const { isUnused } = await CheckpointStream.open(this.#parts, existing.definition, this.signal);
         const isIdle = existing.runner === null && (existing.definition.webhook ?? null) === null;
-        if (!isUnused || !isIdle || hasDelay(existing.definition)) throw groupExists(name);
+        if (!isUnused || !isIdle || waitsUntilDue(existing.definition.settings)) throw groupExists(name);
         await this.#delete(name);
       }
       await this.#create({ ...definition, id: randomUUID() }, after, importEvent(after, 0));
@@ -201,15 +215,16 @@ export class GroupDirectory implements JobInstance {
   seek(request: SeekRequest, check?: GroupCheck, checkPush?: GroupCheck): Promise<StoredSeek['outcome']> {
     return this.#exclusively(async () => {
       const group = await this.find(request.name, check);
-      const { seek, webhook = null, startsAfter } = group.definition;
+      const { seek, webhook = null } = group.definition;
       if (seek?.id === request.id) return seek.outcome;
-      let plan = await planSeek(this.#parts, group, request, this.signal);
+      const planOf = group.scheduler === null ? planSeek : planDueSeek;
+      let plan = await planOf(this.#parts, group, request, this.signal);
       const { outcome } = plan.update.seek;
-      if (webhook !== null && (outcome.after ?? -1) < (startsAfter ?? -1)) await checkPush?.(group.definition);
+      if (webhook !== null && plan.precedesStart) await checkPush?.(group.definition);
       if (request.isDryRun === true) return outcome;
       const reason = groupChanged(`the progress of consumer group "${request.name}" is being set`);
       await group.pause(reason, async () => {
-        plan = await planSeek(this.#parts, group, request, this.signal);
+        plan = await planOf(this.#parts, group, request, this.signal);
         await this.#append({ kind: 'updated', ...plan.update }, plan.others);
       });
       return plan.update.seek.outcome;
@@ -239,7 +254,12 @@ export class GroupDirectory implements JobInstance {
     return this.#parts.pipeline;
   }
 
-  async #create(definition: GroupDefinition, after: number | null, first: ProposedEvent): Promise<void> {
+  async #create(
+    definition: GroupDefinition,
+    after: number | null,
+    first: ProposedEvent,
+    others: readonly StreamAppend[] = [],
+  ): Promise<void> {
     if (this.#groups.size >= this.#groupsMax) {
       const message = `the store has ${this.#groupsMax} consumer groups, the most allowed: delete one first`;
       throw new StoreError('OVERLOADED', message, { queue: 'consumer groups', limit: this.#groupsMax });
@@ -250,25 +270,33 @@ export class GroupDirectory implements JobInstance {
     await this.#append({ kind: 'created', definition: { ...definition, startsAfter: after } }, [
       checkpoint,
       keepNewest(streamId),
+      ...others,
     ]);
   }
 
   async #delete(name: string): Promise<LastCheckpoint | null> {
     let last: LastCheckpoint | null = null;
     const group = this.#groups.get(name);
+    // A schedule that has not made a pass yet could not say where to continue.
+    await group?.scheduler?.status(this.#parts.clock.monotonicMillis() + CATCH_UP_MILLIS, this.signal);
     // The deletion may fail. After it, consumers that connect again get GROUP_NOT_FOUND.
     const reason = groupChanged(`consumer group "${name}" is being deleted`);
     await group?.pause(reason, async () => {
       const { checkpoint, parked } = groupStreams(name);
       const hasParked = (await lastEvent(this.#pipeline, parked, this.signal)) !== null;
       const deletions = hasParked ? [deletion(checkpoint), deletion(parked)] : [deletion(checkpoint)];
-      last = lastCheckpointOf(
-        group.definition,
-        await CheckpointStream.open(this.#parts, group.definition, this.signal),
-      );
-      await this.#append({ kind: 'deleted', name, ...last }, deletions);
+      const schedule = group.scheduler && (await StoredSchedule.open(this.#parts, name, this.signal));
+      last = await this.#lastCheckpoint(group);
+      await this.#append({ kind: 'deleted', name, ...last }, [...deletions, ...(schedule?.deletions() ?? [])]);
     });
     return last;
+  }
+
+  async #lastCheckpoint(group: ServedGroup): Promise<LastCheckpoint> {
+    const { definition, scheduler } = group;
+    if (scheduler === null)
+      return lastCheckpointOf(definition, await CheckpointStream.open(this.#parts, definition, this.signal));
+    return { settledUntil: null, startFlags: fromTimeFlag(await continuationTime(this.#parts, group, this.signal)) };
   }
 
   /** Returns what to append for an update, or null if the update changes nothing. */
@@ -283,15 +311,20 @@ export class GroupDirectory implements JobInstance {
     const { definition } = group;
     const checkpoints = await CheckpointStream.open(this.#parts, definition, this.signal);
     const running = group.runner?.isEnding === false ? group.runner.dispatcher : null;
-    const hasWebhook = (definition.webhook ?? null) !== null;
+    const hasWebhook = Boolean(definition.webhook);
     const hasBegun = !checkpoints.isAtStart || (running !== null && running.changes + running.counts.inFlight > 0);
-    const { start, keepsConsumers = false, ...changed } = redefine(definition, hasBegun || hasWebhook);
+    const {
+      start,
+      keepsConsumers = false,
+      ...changed
+    } = redefine(definition, hasBegun || hasWebhook || group.scheduler !== null);
     if (start === undefined && isDeepStrictEqual({ ...definition, ...changed }, definition)) return null;
     checkOrderChange(definition.settings, changed.settings, running?.progress(0).checkpoint ?? checkpoints.checkpoint);
     this.#checkMemory(bytesOf({ ...definition, ...changed }) - bytesOf(definition));
     const { source: first = definition.source } = definition.typesAdded ?? {};
     const typesAdded = changed.source && { typesAdded: { source: first, after: checkpoints.checkpoint.after } };
     const update = { name: definition.name, ...changed, ...typesAdded };
+    if (typesAdded && group.scheduler) return planAddedTypes(this.#parts, group, update, this.signal);
     if (start === undefined) return { update, others: [], keepsConsumers: keepsConsumers && !hasWebhook };
     assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
     const startsAfter = await startPlace(this.#parts, definition, start, undefined, this.signal);
@@ -363,10 +396,6 @@ export class GroupDirectory implements JobInstance {
     if (bytes > 0) this.#parts.memory.charge(bytes);
     else this.#parts.memory.release(-bytes);
   }
-}
-
-function hasDelay({ settings }: GroupDefinition): boolean {
-  return settings.delayMillis !== undefined;
 }
 
 /** Estimated memory of a consumer group that does not run. */

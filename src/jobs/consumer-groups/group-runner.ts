@@ -6,6 +6,7 @@
  * carries out what follows from the inputs.
  */
 import type { GroupDefinition } from './state/records.ts';
+import { waitsUntilDue } from '../../domain/consumer-group.ts';
 import { SharedLimitError } from '../../domain/shared-limit.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { delay } from '../../lib/clock.ts';
@@ -13,12 +14,11 @@ import type { CancelTimer } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
-import { checkpointAt, mergeEvents, NO_REPLAY } from './dispatch/checkpoint.ts';
+import { checkpointAt, listedEvents, mergeEvents, NO_REPLAY } from './dispatch/checkpoint.ts';
 import type { GroupCheckpoint } from './dispatch/checkpoint.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
 import type { EventKeys } from './feed/event-keys.ts';
-import { EventSource } from './feed/event-source.ts';
 import type { LagParts } from './lag/group-lag.ts';
 import { followDue } from './delay/due-events.ts';
 import { MissedEvents } from './delay/missed-events.ts';
@@ -29,6 +29,7 @@ import { GroupMemory } from './group-memory.ts';
 import { PostponedFeed } from './feed/postponed-feed.ts';
 import type { SourceRemovals } from './feed/removals.ts';
 import type { ReplayPace } from './replay-pace.ts';
+import { eventsOfGroup } from './schedule/due-source.ts';
 import type { Stalls } from './stalls.ts';
 import { CheckpointStream } from './state/checkpoint-stream.ts';
 import { parkedAppends } from './state/parked-events.ts';
@@ -60,13 +61,16 @@ const SETTLE_MILLIS = 1_000;
 const SETTLE_STEP_MILLIS = 10;
 /** A consumer group is stalled when an idle consumer has waited this long for its next event. */
 const STALL_MILLIS = 30_000;
+const LINK_BYTES = 48;
 
 export class GroupRunner implements ConsumerHost {
   readonly definition: GroupDefinition;
   readonly dispatcher: Dispatcher;
   readonly stalls: Stalls;
-  /** Counts the events that were removed during the delay. It is null without a delay. */
+  /** Counts the events that were removed before they were due. Null: all are due at once. */
   readonly missed: MissedEvents | null;
+  /** See `GroupCheckpoint.links`. */
+  readonly links: Map<number, number>;
   delivered = 0;
   /** Resolves when the consumer group has ended, and all that can be durable is. Never rejects. */
   readonly ended: Promise<void>;
@@ -117,23 +121,24 @@ export class GroupRunner implements ConsumerHost {
       clock.monotonicMillis(),
       minCheckpointCount,
     );
-    const source = new EventSource(parts, definition, readBatchSize || this.memory.batchEvents);
-    this.#keys = source.keys;
     const changed = (): void => {
       this.changed();
     };
     const { delayMillis = 0 } = settings;
-    const missed =
-      delayMillis === 0
-        ? null
-        : new MissedEvents(parts, definition, checkpoints.checkpoint, () => dispatcher.changes++);
+    const missed = waitsUntilDue(settings)
+      ? new MissedEvents(parts, definition, checkpoints.checkpoint, () => dispatcher.changes++)
+      : null;
     this.missed = missed;
+    this.links = new Map(checkpoints.checkpoint.links);
+    const batchEvents = readBatchSize || this.memory.batchEvents;
+    const source = eventsOfGroup(parts, definition, { links: this.links, missed, batchEvents });
+    this.#keys = source.keys;
     const feed = new GroupFeed({
       group: definition.name,
       logger: parts.logger,
       source,
       follow: (after, signal) =>
-        missed === null
+        missed === null || delayMillis === 0
           ? source.follow(after, signal)
           : followDue({ ...parts, source, missed, delayMillis }, after, signal),
       dispatcher,
@@ -199,7 +204,8 @@ export class GroupRunner implements ConsumerHost {
 
   /** Whether the consumer group has read all events of its source. */
   get isCaughtUp(): boolean {
-    return this.#feed.isCaughtUp;
+    // With due times, the feed reads the events only after their links have arrived.
+    return this.#feed.isCaughtUp && this.definition.settings.dueAt === undefined;
   }
 
   /** Whether it accepts no further consumers: wait for {@link ended}. */
@@ -388,7 +394,7 @@ export class GroupRunner implements ConsumerHost {
     this.#restsUntil = dispatcher.replay.unopened === 0 ? null : pace.restsUntil(now);
     if (!this.#ending) this.#postponed?.pump(now, !dispatcher.isStopped && !this.#hasRoom());
     // Events that wait without their content are read again.
-    const fixed = dispatcher.fixedBytes + this.#keys.bytes;
+    const fixed = dispatcher.fixedBytes + this.#keys.bytes + this.links.size * LINK_BYTES;
     if (!this.memory.count(fixed, dispatcher.bytes)) {
       dispatcher.shedContents(this.memory.free);
       this.memory.count(fixed + dispatcher.bytes, 0);
@@ -407,7 +413,11 @@ export class GroupRunner implements ConsumerHost {
     const checkpoint = unparking === null ? progress : withUnparked(progress, unparking);
     const others = parkedAppends(this.definition.name, parkings, unparking);
     const missed = this.missed?.counts;
-    const written = this.#checkpoints.write({ ...checkpoint, missed }, others, this.#stop.signal).then(
+    const { links } = this;
+    for (const [place, link] of unparking?.links ?? []) links.set(place, link);
+    const listed = new Set(links.size === 0 ? [] : listedEvents(checkpoint).places);
+    for (const place of links.keys()) if (!listed.has(place)) links.delete(place);
+    const written = this.#checkpoints.write({ ...checkpoint, missed, links }, others, this.#stop.signal).then(
       () => {
         this.dispatcher.written(parkings);
         this.#schedule.written(checkpoint, changes, this.now());

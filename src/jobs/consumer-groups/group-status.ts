@@ -6,10 +6,12 @@ import type { GroupStats } from '../../domain/consumer-group.ts';
 import type { DueRange } from './delay/due-status.ts';
 import { settledUntil } from './dispatch/checkpoint.ts';
 import type { GroupConsumer } from './group-consumer.ts';
-import { unreadOfStream, withOldest } from './lag/group-lag.ts';
+import { streamOf, unreadOfStream, withOldest } from './lag/group-lag.ts';
 import type { LagParts, Unsettled } from './lag/group-lag.ts';
 import { NO_EVENTS, sum } from './lag/tally.ts';
 import type { Tally } from './lag/tally.ts';
+import { SPAN_MICROS } from './schedule/due-time.ts';
+import type { ScheduleStatus } from './schedule/scheduler.ts';
 import type { ServedGroup } from './served-group.ts';
 import type { GroupDefinition } from './state/records.ts';
 
@@ -38,9 +40,13 @@ export interface GroupStatus extends GroupStats, Readonly<Pick<ServedGroup, 'has
   readonly checkpointedUntil?: number | null | undefined;
   /** The events of the lag lie between these places, inclusive. It is null without lag. */
   readonly waiting: { readonly first: number; readonly last: number } | null;
-  /** With a delay: when the next event becomes due, in microseconds since the epoch. */
+  /** With a delay or due times: when the next event is due, in microseconds since the epoch. */
   readonly nextDueAt?: number | null;
+  /** With due times: every event that was due before this time is settled or parked. */
+  readonly settledBefore?: number;
 }
+
+type Due = DueRange & Partial<ScheduleStatus>;
 
 /** How long a call may count the lag of one consumer group, or of several together. */
 const COUNT_MILLIS = { one: 500, several: 100 };
@@ -65,19 +71,18 @@ export async function groupStatuses(
   groups: readonly ServedGroup[],
   signal: AbortSignal,
 ): Promise<readonly GroupStatus[]> {
+  const scheduledBy = parts.clock.monotonicMillis() + COUNT_MILLIS.one;
   const found = await inTurns(groups, async (group) => {
     signal.throwIfAborted();
+    const schedule = await group.scheduler?.status(scheduledBy, signal);
     const progress = await progressOf(group);
-    const { source, startsAt = 0 } = group.definition;
+    const { startsAt = 0 } = group.definition;
     const { after, isCaughtUp } = progress.unsettled;
-    const isKnown = source.kind === 'all' || isCaughtUp;
-    const due = await group.due.read(group.definition, after, signal);
+    const streamId = isCaughtUp ? null : streamOf(group.definition);
+    const due: Due | null = schedule ?? (await group.due.read(group.definition, after, signal));
     const unread = { after, end: due?.end ?? Infinity };
-    return {
-      ...progress,
-      due,
-      lag: isKnown ? NO_EVENTS : await unreadOfStream(parts, source.streamId, unread, startsAt, signal),
-    };
+    const lag = streamId === null ? due?.unmoved : await unreadOfStream(parts, streamId, unread, startsAt, signal);
+    return { ...progress, due, lag: lag ?? NO_EVENTS };
   });
   const end = parts.store.appliedEnd;
   const late = parts.clock.monotonicMillis() + COUNT_MILLIS[groups.length === 1 ? 'one' : 'several'];
@@ -121,17 +126,13 @@ async function progressOf(group: ServedGroup): Promise<Progress> {
       oldestCreatedAt: dispatcher.oldestCreatedAt,
       isCaughtUp,
       missed: runner.missed?.counts,
+      links: new Map(runner.links),
     },
     facts: { consumers, inFlight, delayed, parked: parked + parking, redeliveries },
   };
 }
 
-function statusOf(
-  parts: LagParts,
-  { group, facts, unsettled }: Progress,
-  due: DueRange | null,
-  lag: Tally,
-): GroupStatus {
+function statusOf(parts: LagParts, { group, facts, unsettled }: Progress, due: Due | null, lag: Tally): GroupStatus {
   const { count, first, last, oldest, isExact } = lag;
   const { certain = 0, possible = 0 } = unsettled.missed ?? {};
   const overlapUntil = group.definition.webhook?.overlapUntil ?? 0;
@@ -150,6 +151,22 @@ function statusOf(
     ...conditionOf(parts, group, count, due),
     replaying: unsettled.replay?.places.length ?? 0,
     ...(due !== null && { nextDueAt: due.nextAt, removedEvents: certain, possiblyRemovedEvents: possible }),
+    ...(due?.progress && scheduleFacts(due.progress, certain, oldest)),
+  };
+}
+
+/** The places of a consumer group with due times mean nothing to users, so they see none. */
+function scheduleFacts({ waiting, movedUntil, missed }: ScheduleStatus['progress'], removed: number, oldest: number) {
+  return {
+    settledUntil: null,
+    checkpointedUntil: undefined,
+    waiting: null,
+    // The number is unknown until the first pass has ended.
+    waitingEvents: missed && waiting,
+    removedEvents: removed + (missed?.certain ?? 0),
+    possiblyRemovedEvents: missed?.possible ?? 0,
+    // The events of a crowded span are not moved in the order of their exact times.
+    settledBefore: Math.min(movedUntil, oldest - SPAN_MICROS),
   };
 }
 
@@ -157,7 +174,7 @@ function conditionOf(
   { clock }: LagParts,
   { stalls, runner, definition }: ServedGroup,
   lag: number,
-  due: DueRange | null,
+  due: Due | null,
 ): Pick<GroupStats, 'stall' | 'stopped' | 'startWarning'> {
   const { isStopped = false, startsAt = 0 } = definition;
   // The events that could not be delivered may have been removed.
@@ -165,7 +182,7 @@ function conditionOf(
   // Every other reason says more.
   const isExplained = stalls.current !== null && stalls.current.reason !== 'no-progress';
   const isOverdue = due?.awaitsImport === true && (due.nextAt ?? Infinity) <= clock.nowMicros();
-  const cause = isOverdue ? AWAITS_IMPORT : (runner?.whyNoProgress(lag) ?? null);
+  const cause = isOverdue ? AWAITS_IMPORT : (due?.problem ?? runner?.whyNoProgress(lag) ?? null);
   stalls.set('no-progress', isExplained ? null : cause);
   return {
     stall: isStopped ? null : stalls.current,

@@ -4,9 +4,9 @@
 import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupCheckpoint } from './dispatch/checkpoint.ts';
 import { checkpointAt, listedEvents } from './dispatch/checkpoint.ts';
-import { EventSource } from './feed/event-source.ts';
 import type { SourceParts } from './feed/event-source.ts';
 import type { Unsettled } from './lag/group-lag.ts';
+import { eventsOfGroup } from './schedule/due-source.ts';
 import { readCheckpoint } from './state/checkpoint-event.ts';
 import type { GroupDefinition } from './state/records.ts';
 import { lastEvent, LOCAL } from '../../pipeline/read/stream-reads.ts';
@@ -33,7 +33,10 @@ export async function readIdleGroup(
   if (last === null) return { ...checkpointAt(null), oldestCreatedAt: null, isCaughtUp: true };
   const checkpoint = readCheckpoint(last.data, definition.settings) ?? checkpointAt(null);
   const [open] = listedEvents(checkpoint).places;
-  const found = open === undefined ? [] : (await new EventSource(parts, definition).load([open], signal)).events;
+  const found =
+    open === undefined
+      ? []
+      : (await eventsOfGroup(parts, definition, { links: checkpoint.links }).load([open], signal)).events;
   const created = [...found, ...checkpoint.postponed].map(({ createdAt }) => createdAt);
   return { ...checkpoint, oldestCreatedAt: created.length === 0 ? null : Math.min(...created), isCaughtUp: false };
 }

@@ -5,9 +5,9 @@ import type { ParkedFilter } from '../../domain/consumer-group.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { defined } from '../../lib/assert.ts';
 import { messageEvent } from '../../record/wire-events.ts';
-import { EventSource } from './feed/event-source.ts';
 import type { GroupParts } from './group-runner.ts';
-import { readParked } from './state/parked-events.ts';
+import { linkedSource } from './schedule/due-source.ts';
+import { readParked, sourcePlaceOf } from './state/parked-events.ts';
 import type { StoredParkedEvent } from './state/parked-events.ts';
 import type { GroupDefinition } from './state/records.ts';
 
@@ -123,25 +123,26 @@ export async function* withContents(
   batches: AsyncIterable<readonly StoredParkedEvent[]> | Iterable<readonly StoredParkedEvent[]>,
   signal: AbortSignal,
 ): AsyncGenerator<ListedParkedEvent, void, undefined> {
-  const source = new EventSource(parts, definition);
+  const source = linkedSource(parts, definition);
   const contents = new Map<number, Uint8Array | null>();
   for await (const batch of batches) {
     for (const [at, parked] of batch.entries()) {
-      if (!contents.has(parked.place)) {
+      const own = sourcePlaceOf(parked);
+      if (!contents.has(own)) {
         if ([...contents.values()].reduce((sum, content) => sum + (content?.length ?? 0), 0) > PAGE_BYTES)
           contents.clear();
-        const next = batch.slice(at, at + LOADED_MAX).map(({ place }) => place);
-        const lowest = contents.size === 0 ? parked.place - LOADED_MAX : parked.place;
+        const next = batch.slice(at, at + LOADED_MAX).map(sourcePlaceOf);
+        const lowest = contents.size === 0 ? own - LOADED_MAX : own;
         const places = next.filter((place) => place >= lowest && !contents.has(place)).sort((a, b) => a - b);
         // A load begins at the lowest place, and may end before it has reached this one.
-        for (let asked = places; !contents.has(parked.place); asked = [parked.place]) {
+        for (let asked = places; !contents.has(own); asked = [own]) {
           const { events, examined } = await source.load(asked, signal);
           for (const place of examined) contents.set(place, null);
           for (const { place, content } of events) contents.set(place, content);
         }
       }
-      const content = contents.get(parked.place) ?? null;
-      contents.delete(parked.place);
+      const content = contents.get(own) ?? null;
+      contents.delete(own);
       yield { parked, content, reason: parts.openReason(parked.reason, content) };
     }
   }

@@ -33,6 +33,8 @@ export interface SeekRequest {
 export interface SeekPlan {
   readonly update: UpdatedGroup & { readonly seek: StoredSeek };
   readonly others: readonly StreamAppend[];
+  /** Whether the consumer group would get events from before its start. */
+  readonly precedesStart: boolean;
 }
 
 /** After this time, the places that were not examined count as events. */
@@ -74,6 +76,7 @@ export async function planSeek(
   return {
     update: { name, settings: definition.settings, startsAt, seek: { id, outcome, gaps } },
     others: [checkpoints.seekAfter(after, outcome.parkedKept), ...parkedAppends(name, [], unparking)],
+    precedesStart: place < (definition.startsAfter ?? -1),
   };
 }
 
@@ -82,8 +85,12 @@ export function lastCheckpointOf({ startsAt = 0 }: GroupDefinition, last: Checkp
   const after = settledUntil(last.checkpoint);
   const fromPlace = after === null ? '' : `--after ${after}`;
   const awaitsStart = startsAt > last.createdAt && after === last.checkpoint.after;
-  const fromTime = (): string => `--from-time ${new Date(startsAt / 1000).toISOString()}`;
-  return { settledUntil: after, startFlags: awaitsStart ? fromTime() : fromPlace };
+  return { settledUntil: after, startFlags: awaitsStart ? fromTimeFlag(startsAt) : fromPlace };
+}
+
+/** Returns the flag with which a new consumer group begins at a time. */
+export function fromTimeFlag(micros: number): string {
+  return `--from-time ${new Date(micros / 1000).toISOString()}`;
 }
 
 /** The part of the progress that ends at a place. Its `replay` has all listed events. */

@@ -1,6 +1,6 @@
 /**
  * A consumer group on the leader. It runs only while it has consumers: without them, it costs
- * nothing but the memory of its definition.
+ * nothing but the memory of its definition, and the work on its schedule if it has due times.
  */
 import { groupNotFound, isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
@@ -15,6 +15,7 @@ import type { GroupDefinition } from './state/records.ts';
 import type { StoredWebhook, WebhookChange } from './state/webhook-record.ts';
 import { readIdleGroup } from './idle-group.ts';
 import type { IdleGroup } from './idle-group.ts';
+import { Scheduler } from './schedule/scheduler.ts';
 import { Stalls } from './stalls.ts';
 import type { UnparkCounts, UnparkRequest } from './unparking.ts';
 
@@ -40,6 +41,8 @@ export class ServedGroup {
   hasAccepted = false;
   lag: GroupLag;
   due: DueStatus;
+  /** It is null without due times. */
+  readonly scheduler: Scheduler | null;
   readonly stalls: Stalls;
   readonly #parts: GroupParts;
   readonly #signal: AbortSignal;
@@ -63,6 +66,7 @@ export class ServedGroup {
     this.#signal = signal;
     this.lag = new GroupLag(parts);
     this.due = new DueStatus(parts);
+    this.scheduler = definition.settings.dueAt === undefined ? null : new Scheduler(parts, signal);
     this.stalls = new Stalls(definition.name, parts.logger);
   }
 
@@ -82,6 +86,11 @@ export class ServedGroup {
     if (this.runner === null) return;
     this.runner.dispatcher.isStopped = definition.isStopped === true;
     this.runner.changed();
+  }
+
+  /** Starts the work on the schedule, unless it goes on already. */
+  schedule(): void {
+    if (!this.isDeleted) this.scheduler?.start(this.definition);
   }
 
   /** Starts the webhook of the current definition, if there is one, in place of an earlier one. */
@@ -148,9 +157,14 @@ export class ServedGroup {
       const runner = await this.#opening?.catch(() => null);
       this.isChanging = true;
       await runner?.drain(reason);
-      await change().finally(() => (this.isChanging = false));
+      await this.scheduler?.stop();
       this.#idle = null;
       this.#hasWritten = true;
+      await change().finally(() => {
+        this.isChanging = false;
+        this.schedule();
+      });
+      this.#idle = null;
     });
     this.#changing = paused.catch(nothing);
     await paused;

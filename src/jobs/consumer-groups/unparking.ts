@@ -36,9 +36,11 @@ export type UnparkCounts = Readonly<Record<UnparkReason, number>>;
 export interface Unparked extends Unparking {
   readonly places: readonly number[];
   readonly replay: HashedEvents;
+  /** See `GroupCheckpoint.links`. */
+  readonly links: ReadonlyMap<number, number>;
 }
 
-type Taken = Pick<StoredParkedEvent, 'id' | 'place' | 'key'>;
+type Taken = Pick<StoredParkedEvent, 'id' | 'place' | 'key'> & { readonly link?: number | undefined };
 
 /** Reads the parked events that the request can affect. It changes nothing. */
 export async function chooseUnparked(
@@ -53,19 +55,21 @@ export async function chooseUnparked(
   const keys = new EventKeys(definition.settings);
   const chosen = { replayed: Array<number>(), discarded: Array<number>(), places: Array<number>() };
   const replay: HashedEvents = { places: [], hashes: [] };
-  const take = ({ id, place, key }: Taken, why: UnparkReason): void => {
+  const links = new Map<number, number>();
+  const take = ({ id, place, link, key }: Taken, why: UnparkReason): void => {
     chosen[why].push(id);
     chosen.places.push(place);
     if (why === 'discarded' || place === NO_PLACE) return;
     replay.places.push(place);
     replay.hashes.push(hashes.hashOf(key));
+    if (link !== undefined) links.set(place, link);
   };
   const isNamed = (id: number): boolean => ids?.has(id) ?? true;
   const held = new HeldEvents();
   let selected = 0;
   for await (const batch of parkedList.read(definition, releases ? all : all.filter(isNamed), signal)) {
-    for (const { id, place, key, ...parked } of batch) {
-      const event = { id, place, key: keys.current(key) };
+    for (const { id, place, link, key, ...parked } of batch) {
+      const event = { id, place, link, key: keys.current(key) };
       const isSelected = isNamed(id) && parked.parkedAt < before && selected++ < most;
       const isHeld = releases && parked.reason === HELD;
       if (isSelected && releases) held.touch(event.key);
@@ -76,7 +80,7 @@ export async function chooseUnparked(
   }
   for (const event of held.freed()) take(event, 'replayed');
   const taken = chosen.replayed.concat(chosen.discarded).sort((a, b) => a - b);
-  return { ...chosen, replay: sortedEvents(replay), firstLeft: all.find((id, at) => id !== taken[at]) ?? null };
+  return { ...chosen, replay: sortedEvents(replay), links, firstLeft: all.find((id, at) => id !== taken[at]) ?? null };
 }
 
 /** Finds the held events whose key a selection touches, and that no failed event precedes then. */

@@ -10,6 +10,8 @@ import type { MetricsRegistry } from './metrics-registry.ts';
 export interface GroupMeasurement extends GroupStats {
   readonly name: string;
   readonly consumers: number;
+  /** In microseconds since the epoch. */
+  readonly nextDueAt?: number | null;
 }
 
 /** Returns undefined if the consumer group has no such number. */
@@ -25,11 +27,16 @@ const GAUGES: Readonly<Record<string, readonly [help: string, value: Reading]>> 
   redeliveries: ['Redeliveries since the consumer group last started to run.', (group) => group.redeliveries],
   lag_events: ['Events that the consumer group still has to handle.', ({ lagEvents }) => lagEvents],
   lag_seconds: [
-    'Age of the oldest event that is not yet acknowledged, skipped or parked, less the delay of its consumer group.',
+    'How long the oldest event that is not yet acknowledged, skipped or parked has been due.',
     ({ lagMillis }) => lagMillis / 1000,
   ],
+  waiting_events: ['Events whose due time has not come yet.', ({ waitingEvents }) => waitingEvents],
+  next_due_timestamp_seconds: [
+    'When the next event is due in a consumer group with a delay or due times.',
+    ({ nextDueAt = null }) => (nextDueAt === null ? undefined : nextDueAt / 1e6),
+  ],
   removed_events: [
-    'Events that were removed before a consumer group with a delay got to them.',
+    'Events that were removed before a consumer group with a delay or due times got to them.',
     (group) => group.removedEvents,
   ],
   possibly_removed_events: [

@@ -5,7 +5,8 @@
  * Invariant: this file only describes. The methods validate, and a test compares both.
  */
 import type { DescField } from '@bufbuild/protobuf';
-import { DELAY_MILLIS_MAX, GROUP_NAME_BYTES_MAX, GROUP_RANGES, WEBHOOK_RANGES } from '../../domain/consumer-group.ts';
+import { GROUP_NAME_BYTES_MAX, GROUP_RANGES, WEBHOOK_RANGES } from '../../domain/consumer-group.ts';
+import { DELAY_MILLIS_MAX } from '../../domain/due-at.ts';
 import { limits } from '../../domain/limits.ts';
 import { trialLimits } from '../../domain/projection-trial.ts';
 import { BUILT_IN_NAMES, INDEX_NAME } from '../../domain/validate/index-changes.ts';
@@ -106,6 +107,9 @@ const BOUNDS: Readonly<Record<string, JsonSchema>> = {
   'GetGroupRequest.name': groupName,
   'Grant.actions': { items: { type: 'string', enum: ACTIONS } },
   'Grant.streams': text(1, limits.streamIdBytes),
+  'DueAt.data': text(1, limits.searchKeyBytes),
+  'DueAt.metadata': text(1, limits.searchKeyBytes),
+  'DueAt.offsetMillis': { minimum: -DELAY_MILLIS_MAX, maximum: DELAY_MILLIS_MAX },
   'GroupSettings.delayMillis': { maximum: DELAY_MILLIS_MAX },
   'GroupSettings.tagPrefix': text(0, limits.tagBytes),
   'ItemWithFields.data': { maxItems: limits.queryFields },

@@ -254,6 +254,17 @@ it('a consumer group can change its delay, but loses it only by a reset', async 
   expect(await apply({ source })).toMatchObject({ reason: 'ResetRequired' });
 });
 
+it('a consumer group changes its due times only by a reset', async () => {
+  const { admin, apply } = await start(GROUP);
+  const [source, dueAt] = [{ stream: 'a' }, { data: 'at', offsetMillis: 0 }];
+  for (const retriesMax of [1, 2]) {
+    expect(await apply({ source, settings: { dueAt, retriesMax } })).toMatchObject({ reason: 'Saved' });
+    expect((await admin.groups.get('thing')).settings).toMatchObject({ dueAt: { data: 'at' }, retriesMax });
+  }
+  for (const settings of [{}, { dueAt: { data: 'other' } }])
+    expect(await apply({ source, settings })).toMatchObject({ reason: 'ResetRequired' });
+});
+
 it('a webhook follows its Secret, and runs as its user', async () => {
   const { scene, admin, apply, later } = await start(GROUP);
   const { url } = await startReceiver();

@@ -27,7 +27,7 @@ const ONE_VALUE = names(`
   removed-since removed-since-position listen max-pause read-back-timeout state
   append:id append:type delete:id erase:id drill:lineage extract:lineage restore:lineage retire:lineage
   batch headers-file overlap receiver-ca requests secret-file url webhook webhook-key-file
-  export:archive export:lineage import:type data-from delay within
+  export:archive export:lineage import:type data-from delay due-at due-offset within
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
   archive-to as at at-least at-position audit audit-retention authentication await-import disable-authentication
   correlation-id emit-from event-cache-size event-id since store

@@ -143,7 +143,8 @@ export class GroupView {
 
   /** The place up to which a checkpoint has settled every event, or null if there is none. */
   #placeIn(entry: RecordedEvent): number | null {
-    if (this.#definition === null || isStartEvent(entry)) return null;
+    // With due times, the places of a checkpoint are no positions.
+    if (this.#definition === null || this.#definition.settings.dueAt !== undefined || isStartEvent(entry)) return null;
     const checkpoint = readCheckpoint(entry.data, this.#definition.settings);
     return checkpoint === null ? null : settledUntil(checkpoint);
   }

@@ -2,7 +2,7 @@
  * The messages of consumers. Requests are validated completely. Events are sent as their stored
  * bytes, so deliveries are encoded by hand; a test compares them with the generated code.
  */
-import { CREDITS_MAX, validateGroupName } from '../../../domain/consumer-group.ts';
+import { CREDITS_MAX, GROUP_RANGES, tooLateReason, validateGroupName } from '../../../domain/consumer-group.ts';
 import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
 import type { Dispatched, DeliveryRefusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
 import { DELIVERY } from '../../../lib/protobuf/tags.ts';
@@ -14,7 +14,6 @@ import { decodeRequest } from '../../../wire/request-reader.ts';
 
 const NAME_BYTES_MAX = 256;
 const REASON_BYTES_MAX = 1024;
-const RETRY_MILLIS_MAX = 3_600_000;
 /** A consumer holds at most 1,000 events, and a refusal has eight tags, lengths and numbers. */
 const VALUES_MAX = 100_000;
 
@@ -49,9 +48,9 @@ function toRefused({ delivery, action, reason }: RefusalMessage, index: number):
       return { delivery, refusal: { kind: 'retry', delayMillis: null }, reason };
     case 'retryAfterMillis': {
       const { retryAfterMillis: delayMillis } = action;
-      if (delayMillis <= RETRY_MILLIS_MAX) return { delivery, refusal: { kind: 'retry', delayMillis }, reason };
-      const field = `refused[${index}].retry_after_millis`;
-      throw invalidArgument(field, `is ${delayMillis}`, `at most ${RETRY_MILLIS_MAX}, an hour`);
+      if (delayMillis > GROUP_RANGES.longestRetryMillis.max)
+        return { delivery, refusal: { kind: 'park' }, reason: tooLateReason(reason) };
+      return { delivery, refusal: { kind: 'retry', delayMillis }, reason };
     }
     case 'park':
     case 'skip':

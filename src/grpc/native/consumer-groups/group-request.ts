@@ -8,8 +8,10 @@ import {
   validateGroupName,
   validateGroupSettings,
   validateGroupSource,
+  waitsUntilDue,
 } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
+import { dueAtConflict, plainDueAt } from '../../../domain/due-at.ts';
 import { impliedPolicy, NEW_GROUP } from '../../../domain/parked-policy.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
@@ -61,12 +63,13 @@ export function toNewGroup({
   id,
 }: CreateGroupRequest): GroupCreation {
   validateGroupName(name, 'name');
-  const isDelayed = (settings?.delayMillis ?? 0) > 0;
+  const isDelayed = waitsUntilDue(settings ?? {});
   if (isDelayed && source !== undefined) {
-    throw invalidArgument('settings.delay_millis', 'cannot be set with source', 'delayed_source in place of source');
+    const field = settings?.dueAt === undefined ? 'settings.delay_millis' : 'settings.due_at';
+    throw invalidArgument(field, 'cannot be set with source', 'delayed_source in place of source');
   }
   if (!isDelayed && delayedSource !== undefined)
-    throw invalidArgument('settings.delay_millis', 'must be set with delayed_source', 'at least 1');
+    throw invalidArgument('settings.delay_millis', 'must be set with delayed_source', 'at least 1, or due_at');
   return {
     name,
     source: isDelayed ? toSource(delayedSource, 'delayed_source') : toSource(source, 'source'),
@@ -105,6 +108,9 @@ export function readUpdateGroup(message: Uint8Array): { readonly name: string; r
       const problem = `cannot be ${isDelayed ? 'removed from' : 'added to'} consumer group "${name}"`;
       throw invalidArgument('settings.delay_millis', problem, 'a new consumer group');
     }
+    const conflict = settings?.dueAt && dueAtConflict(current.dueAt, plainDueAt(settings.dueAt));
+    if (conflict)
+      throw invalidArgument('settings.due_at', `consumer group "${name}" ${conflict}`, 'a new consumer group');
     return {
       settings: changedSettings(settings, definition.settings, changed),
       ...(annotation !== undefined && { annotation: annotationWithout(annotation, changed) }),
@@ -179,6 +185,7 @@ function changedSettings(
     strategy: named(STRATEGIES, message.strategy, 'settings.strategy') ?? before.strategy,
     tagPrefix: message.tagPrefix ?? before.tagPrefix,
     ...(delayMillis > 0 && { delayMillis }),
+    ...(message.dueAt && { dueAt: plainDueAt(message.dueAt) }),
   };
   const policy = named(PARKED_POLICIES, message.parkedPolicy, 'settings.parked_policy');
   const settings = { ...changed, parkedPolicy: policy ?? impliedPolicy(changed, before.parkedPolicy) };

@@ -72,6 +72,7 @@ function settingsMessage(settings: GroupSettings): SettingsMessage {
     parkedPolicy: PARKED_POLICIES[settings.parkedPolicy],
     tagPrefix: settings.tagPrefix,
     delayMillis: settings.delayMillis,
+    dueAt: settings.dueAt,
   };
 }
 

@@ -2,6 +2,7 @@
  * Validates a request that takes over a persistent subscription. As in KurrentDB's API, its filter
  * may have look-aheads, and its stream need not have reached the start.
  */
+import { waitsUntilDue } from '../../../domain/consumer-group.ts';
 import type { GroupSource } from '../../../domain/consumer-group.ts';
 import { hasMoreLookAheads } from '../../../domain/query/look-aheads.ts';
 import { invalidArgument, validateCount, validateText } from '../../../domain/validate/validate-text.ts';
@@ -19,7 +20,7 @@ export function asImported(group: GroupCreation, imported: ImportedGroup): Group
   if (start.kind !== 'after' && start.kind !== 'beginning') {
     throw invalidArgument('start', 'is no place', 'after, or nothing, together with imported');
   }
-  if (group.settings.delayMillis !== undefined) throw invalidArgument('imported', 'cannot be set with a delay');
+  if (waitsUntilDue(group.settings)) throw invalidArgument('imported', 'cannot be set with a delay or due times');
   validateText(annotation, 0, ANNOTATION_BYTES, () => 'imported.annotation');
   validateCount(parked.length, 0, PARKED_MAX, 'events', () => 'imported.parked');
   const first = start.kind === 'after' ? start.value + 1 : 0;

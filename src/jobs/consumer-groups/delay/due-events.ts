@@ -7,13 +7,13 @@
  */
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
-import type { EventSource, SourceStep } from '../feed/event-source.ts';
+import type { GroupEvents, SourceStep } from '../feed/event-source.ts';
 import type { MissedEvents } from './missed-events.ts';
 import type { StoreClock } from './store-clock.ts';
 
 /** What {@link followDue} works with. */
 export interface DueParts {
-  readonly source: EventSource;
+  readonly source: GroupEvents;
   readonly missed: MissedEvents;
   readonly delayMillis: number;
   readonly storeClock: StoreClock;
@@ -26,7 +26,7 @@ export interface DueParts {
  */
 const PASS_MILLIS_MIN = 100;
 
-/** Like {@link EventSource.follow}, but yields each event only when it is due. */
+/** Like {@link GroupEvents.follow}, but yields each event only when it is due. */
 export async function* followDue(
   parts: DueParts,
   start: number | null,

@@ -1,6 +1,6 @@
 /**
- * Counts the events that were removed before a consumer group with a delay got to them. It looks at
- * what the store keeps for the places that the group passes.
+ * Counts the events that were removed before a consumer group with a delay or due times got to
+ * them. It looks at what the store keeps for the places that the group passes.
  *
  * Invariants: each place is counted once, because the counts are stored with their last place. A
  * reclaimed event has no type, and perhaps no stream. In doubt, it counts only as `possible`.
@@ -22,7 +22,7 @@ import type { GroupDefinition } from '../state/records.ts';
 import { eventFrom, LOCAL } from '../../../pipeline/read/stream-reads.ts';
 import type { DelayParts } from './store-clock.ts';
 
-const WARNING = 'events were removed before a delayed consumer group got to them: keep events longer than its delay';
+const WARNING = 'events were removed before a consumer group got to them: keep events until they are due';
 const WARNING_PAUSE_MILLIS = 60_000;
 
 type MissedParts = DelayParts & { readonly logger: Logger; readonly nextTurn: () => Promise<void> };
@@ -81,7 +81,7 @@ export class MissedEvents {
     isComplete: boolean,
     signal: AbortSignal,
   ): Promise<void> {
-    const { source, name } = this.#group;
+    const { source } = this.#group;
     const before = this.counts;
     const counts = { ...before, end: Math.max(before.end, (examined ?? -1) + 1) };
     const found = new Set(events.map(({ place }) => place).filter((place) => place >= before.end));
@@ -96,6 +96,16 @@ export class MissedEvents {
       counts.certain += Math.max(0, kept - before.end - [...found].filter((place) => place < kept).length);
       counts.end = Math.max(counts.end, kept);
     }
+    this.#set(counts);
+  }
+
+  /** Counts events that are known to be gone. The places below `end` are then counted. */
+  add(count: number, end = 0): void {
+    this.#set({ ...this.counts, certain: this.counts.certain + count, end: Math.max(this.counts.end, end) });
+  }
+
+  #set(counts: MissedCounts): void {
+    const [before, { name }] = [this.counts, this.#group];
     this.counts = counts;
     if (counts.certain + counts.possible === before.certain + before.possible) return;
     this.#changed();

@@ -7,6 +7,7 @@
  */
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
+import { withAnySignal } from '../../../lib/flow/deadline.ts';
 import type { ComposedPipeline } from '../../../pipeline/create-pipeline.ts';
 import { newestTime } from '../../../pipeline/store-time.ts';
 import { beginsDoubt, DOUBT_STREAM } from '../../../pipeline/system/doubt-marks.ts';
@@ -24,6 +25,8 @@ export interface DelayParts extends SourceParts {
 /** Timers do not notice when the system clock is corrected, so a long wait is cut into parts. */
 const WAIT_MILLIS_MAX = 60_000;
 const DOUBT_MILLIS = 1000;
+/** The store's clock counts as held if it is this far behind the system clock. */
+const HELD_MICROS = 60_000_000;
 /** Beyond this number, the two oldest spans of doubt count as one, which makes no event early. */
 const MARKS_MAX = 4096;
 
@@ -37,6 +40,7 @@ export class StoreClock {
   /** The times of the marks of doubt, and the revision of the last one. */
   readonly #marks: number[] = [];
   #revision = -1;
+  #woken = new AbortController();
 
   constructor(store: StoreReads, pipeline: ClockPipeline, clock: Clock) {
     this.#store = store;
@@ -58,6 +62,17 @@ export class StoreClock {
     return this.#isInDoubt ? createdAt : now;
   }
 
+  /** When the newest event was created, as far as the last call of {@link now} has shown. */
+  get newestAt(): number {
+    return this.#newest.createdAt;
+  }
+
+  /** Lets all waits read the clock again. The test store calls it when it has set the clock. */
+  wake(): void {
+    this.#woken.abort();
+    this.#woken = new AbortController();
+  }
+
   /** Returns the time up to which the events that were created are due now. */
   async dueUntil(delayMillis: number): Promise<number> {
     const until = (await this.now()) - delayMillis * 1000;
@@ -73,7 +88,10 @@ export class StoreClock {
 
   /** Resolves when the clock has reached this time. Rejects with the signal's reason. */
   async until(micros: number, signal: AbortSignal): Promise<void> {
-    for (let now = await this.now(); now < micros; now = await this.now()) {
+    for (;;) {
+      const woken = this.#woken.signal;
+      const now = await this.now();
+      if (now >= micros) return;
       // Only an append records that the doubt has ended.
       if (beginsDoubt(this.#revision) && !this.#isInDoubt) {
         await appendTimeEvent(this.#pipeline, signal);
@@ -82,7 +100,12 @@ export class StoreClock {
       }
       // The store's clock stands still while the system clock is behind the newest event.
       const millis = Math.ceil((micros - Math.min(now, this.#clock.nowMicros())) / 1000);
-      await delay(this.#clock, this.#isInDoubt ? DOUBT_MILLIS : Math.min(millis, WAIT_MILLIS_MAX), signal);
+      // It also stands still until an import has ended, which nothing announces.
+      const isHeld = this.#isInDoubt || this.#clock.nowMicros() - now > HELD_MICROS;
+      const pause = isHeld ? DOUBT_MILLIS : Math.min(millis, WAIT_MILLIS_MAX);
+      await withAnySignal([signal, woken], (over) => delay(this.#clock, pause, over)).catch(() =>
+        signal.throwIfAborted(),
+      );
     }
   }
 

@@ -18,11 +18,10 @@ export interface GroupCheckpoint {
   readonly postponed: readonly PostponedKey[];
   /** How many events are postponed, at most. */
   readonly postponedEvents: number;
-  /**
-   * The events that were removed before they were due. Only a consumer group with a delay counts
-   * them.
-   */
+  /** With a delay or due times: the events that were removed before the group got to them. */
   readonly missed?: MissedCounts | undefined;
+  /** With due times: the link at each replayed place, which the schedule may no longer have. */
+  readonly links?: ReadonlyMap<number, number> | undefined;
 }
 
 /** Many events in little memory: their ascending places, and the hash of the key of each. */
@@ -56,6 +55,8 @@ export interface OpenPlace {
 /** An event that was given up. Durable in the stream of parked events. */
 export interface Parking {
   readonly place: number;
+  /** See `FeedEvent.link`. */
+  readonly link?: number;
   readonly key: string;
   readonly attempts: number;
   readonly reason: string;

@@ -355,6 +355,8 @@ export class Dispatcher {
       this.#begun = Math.max(this.#begun, entry.place);
       if (this.replay.comesBefore(entry)) {
         this.#waitForReplay(entry);
+      } else if (entry.problem !== undefined) {
+        this.#park(entry, entry.problem, now);
       } else if (this.parked.holds(entry)) {
         if (this.parked.isUnparking) this.#delay(entry, now + UNPARKING_MILLIS);
         else this.#park(entry, HELD, now);

@@ -13,8 +13,12 @@ export interface FeedEvent {
   readonly revision: number;
   /** Events with the same key are delivered in order. Ignored by strategies without order. */
   readonly key: string;
-  /** Microseconds since the epoch. */
+  /** Microseconds since the epoch. With due times, this is when the event became due. */
   readonly createdAt: number;
+  /** With due times, `place` counts the events that have fallen due, and this is the position. */
+  readonly link?: number | undefined;
+  /** The event is parked with this reason instead of being delivered. */
+  readonly problem?: string | undefined;
   /** The RecordedEvent message. Null: it is read when a consumer can take it. */
   readonly content: Uint8Array | null;
 }
@@ -28,7 +32,7 @@ export interface FeedEvent {
  */
 export type EntryState = 'waiting' | 'loading' | 'sent' | 'delayed' | 'parking';
 
-export interface DispatchEntry {
+export interface DispatchEntry extends Pick<FeedEvent, 'link' | 'problem'> {
   readonly place: number;
   streamId: string | null;
   readonly revision: number;

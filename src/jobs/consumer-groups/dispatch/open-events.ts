@@ -44,7 +44,7 @@ export class OpenEvents {
 
   /** Adds an event that waits. Null: it is there already. */
   add(event: FeedEvent, attempts: number, isFresh: boolean, dueAt: number): DispatchEntry | null {
-    const { place, streamId, revision, key, createdAt, content } = event;
+    const { place, streamId, revision, key, createdAt, link, problem, content } = event;
     const known = this.#entries.get(place);
     if (known !== undefined) {
       // Another key has claimed it after its erasure, so its own key would not find it again.
@@ -59,6 +59,8 @@ export class OpenEvents {
       revision,
       key,
       createdAt,
+      link,
+      problem,
       content,
       size: content?.length ?? 0,
       isReloaded: false,

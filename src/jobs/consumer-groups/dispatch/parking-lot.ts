@@ -52,8 +52,8 @@ export class ParkingLot {
   }
 
   /** Parks an event. */
-  add({ place, key, attempts }: DispatchEntry, reason: string): void {
-    const parking = { place, key, attempts, reason };
+  add({ place, link, key, attempts }: DispatchEntry, reason: string): void {
+    const parking = { place, key, attempts, reason, ...(link !== undefined && { link }) };
     this.#pending.push(parking);
     this.#pendingBytes += bytesOf(parking);
     this.#held?.add(key, place);

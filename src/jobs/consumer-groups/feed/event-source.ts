@@ -4,7 +4,7 @@
  */
 import { compileFilter, matchesFilter } from '../../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../../domain/query/compiled-filter.ts';
-import { GROUP_STREAMS } from '../../../domain/consumer-group.ts';
+import { isGroupState } from '../../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import { isStoreError } from '../../../domain/errors.ts';
 import { ownCopy } from '../../../lib/own-copy.ts';
@@ -28,7 +28,7 @@ import { isNotFound, LOCAL } from '../../../pipeline/read/stream-reads.ts';
 import type { StoredWebhook } from '../state/webhook-record.ts';
 
 /** The pipeline, with the ACLs of its streams and the time of its appends. */
-export type SourcePipeline = EventPipeline & Pick<ComposedPipeline, 'acls' | 'appends'>;
+export type SourcePipeline = EventPipeline & Pick<ComposedPipeline, 'acls' | 'appends' | 'readAt'>;
 
 /** The present rights of the users who have created consumer groups. */
 export interface GroupCreators {
@@ -87,6 +87,12 @@ export interface SourceStep {
   readonly isLive: boolean | null;
 }
 
+/** What the feed and the lag of a consumer group read with. */
+export type GroupEvents = Omit<EventSource, 'eventsOf'>;
+
+/** The part of a definition that says which events a source has. */
+type SourceDefinition = Pick<GroupDefinition, 'source' | 'settings' | 'startsAt' | 'seek' | 'aclNames' | 'webhook'>;
+
 /** Places at most this far apart are read together. */
 const GAP_MAX = 256;
 /** A read of missing contents ends after this many bytes. */
@@ -100,7 +106,7 @@ export class EventSource {
   readonly #pipeline: EventPipeline;
   readonly #source: GroupSource;
   readonly #settings: GroupSettings;
-  readonly #definition: GroupDefinition;
+  readonly #definition: SourceDefinition;
   /** Null: no stream is left out. */
   readonly #visibility: Visibility | null;
   readonly #creators: GroupCreators | undefined;
@@ -108,7 +114,7 @@ export class EventSource {
   #filter: CompiledFilter | null = null;
 
   /** `batchEvents` limits the stored events in one step of {@link follow}. 0 means no limit. */
-  constructor(parts: SourceParts, definition: GroupDefinition, batchEvents = 0) {
+  constructor(parts: SourceParts, definition: SourceDefinition, batchEvents = 0) {
     const { source, settings } = definition;
     this.#definition = definition;
     this.#catchUpEvents = batchEvents || undefined;
@@ -185,7 +191,7 @@ export class EventSource {
     let bytes = 0;
     try {
       for await (const batch of this.#read(first, last - first + 1, signal)) {
-        const found = this.#events(batch);
+        const found = this.eventsOf(batch);
         const hidden = await this.#hiddenAmong(found.filter(({ place }) => wanted.has(place)));
         for (const event of found) {
           if (event.place > last) return { events, examined: together };
@@ -216,7 +222,7 @@ export class EventSource {
     let bytes = 0;
     try {
       for await (const batch of this.#readKey(postponed, signal)) {
-        const found = this.#events(batch, this.#filter);
+        const found = this.eventsOf(batch, this.#filter);
         const hidden = await this.#hiddenAmong(found);
         for (const event of found) {
           if (event.place > postponed.last) return { events, isEnd: true };
@@ -237,7 +243,7 @@ export class EventSource {
   }
 
   #step(batch: EventBatch): SourceStep {
-    const events = this.#events(batch);
+    const events = this.eventsOf(batch);
     for (const event of events) if (event.hasLostKey) this.keys.claim(event, event.key);
     return { events, examined: this.#source.kind === 'stream' ? batch.lastRevision : batch.lastPosition, isLive: null };
   }
@@ -274,12 +280,13 @@ export class EventSource {
       : { ...source, ...common, visibility };
   }
 
-  #events({ wire }: EventBatch, filter: CompiledFilter | null = null): ReadEvent[] {
+  /** Decodes the events of a batch that the consumer group may deliver. */
+  eventsOf({ wire }: Pick<EventBatch, 'wire'>, filter: CompiledFilter | null = null): ReadEvent[] {
     const isStream = this.#source.kind === 'stream';
     // A consumer group that got its own checkpoints would write another one for each.
     const isWanted = (event: EventSummary): boolean =>
       !isTooEarly(this.#definition, isStream ? event.revision : event.position, event.createdAt) &&
-      (isStream || !event.streamId.startsWith(GROUP_STREAMS)) &&
+      (isStream || !isGroupState(event.streamId)) &&
       (filter === null || matchesFilter(filter, event));
     const events = readSummaries(wire).filter(isWanted);
     return events.map((event) => ({

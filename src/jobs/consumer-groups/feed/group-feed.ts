@@ -13,16 +13,16 @@ import type { GroupCheckpoint } from '../dispatch/checkpoint.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import { RemovedStreams } from '../dispatch/removed-streams.ts';
 import { LOAD_BYTES, LOAD_PLACES_MAX } from './event-source.ts';
-import type { EventSource, ReadEvent } from './event-source.ts';
+import type { GroupEvents, ReadEvent } from './event-source.ts';
 import type { Stalls } from '../stalls.ts';
 
 /** What a feed works with. */
 export interface GroupFeedParts {
   readonly group: string;
   readonly logger: Logger;
-  readonly source: EventSource;
+  readonly source: GroupEvents;
   /** Follows the events of the source that may be delivered. */
-  readonly follow: EventSource['follow'];
+  readonly follow: GroupEvents['follow'];
   readonly dispatcher: Dispatcher;
   readonly stalls: Stalls;
   readonly clock: Clock;

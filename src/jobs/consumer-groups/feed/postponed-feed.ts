@@ -6,11 +6,11 @@ import type { GroupNumbers } from '../../../domain/consumer-group.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import type { Postponed } from '../dispatch/postponed-keys.ts';
 import { RemovedStreams } from '../dispatch/removed-streams.ts';
-import type { EventSource } from './event-source.ts';
+import type { GroupEvents } from './event-source.ts';
 
 /** What a {@link PostponedFeed} works with. */
 export interface PostponedParts {
-  readonly source: EventSource;
+  readonly source: GroupEvents;
   readonly dispatcher: Dispatcher;
   readonly settings: Pick<GroupNumbers, 'bufferEvents'>;
   /** Runs the work, and repeats it after temporary errors. Never rejects. */

@@ -3,6 +3,7 @@
  * they drop the contents that they hold in memory. No event announces what a maximum age or count
  * removes, so that is looked up before each delivery.
  */
+import { SCHEDULE_STREAMS } from '../../../domain/consumer-group.ts';
 import type { Store } from '../../../ports/store.ts';
 import { affectedBy } from '../../../record/stored-append.ts';
 import type { Dispatched } from '../dispatch/delivery.ts';
@@ -10,6 +11,9 @@ import { messageEvent } from '../../../record/wire-events.ts';
 
 /** Called with the ids of streams. Must not throw. */
 export type RemovalListener = (streamIds: readonly string[]) => void;
+
+/** Schedules truncate their streams all the time, which must not make every lag be counted anew. */
+const isOfEvents = (streamId: string): boolean => !streamId.startsWith(SCHEDULE_STREAMS);
 
 export class SourceRemovals {
   readonly #store: Pick<Store, 'expiries'>;
@@ -22,7 +26,7 @@ export class SourceRemovals {
   constructor(store: Pick<Store, 'onApplied' | 'expiries'>) {
     this.#store = store;
     this.close = store.onApplied((appends) => {
-      const streamIds = appends.flatMap((append) => (append.isSystem ? affectedBy(append) : []));
+      const streamIds = appends.flatMap((append) => (append.isSystem ? affectedBy(append) : [])).filter(isOfEvents);
       if (streamIds.length === 0) return;
       this.version += 1;
       for (const listener of this.#listeners) listener(streamIds);

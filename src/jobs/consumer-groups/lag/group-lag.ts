@@ -7,9 +7,12 @@ import { eventFrom, eventsIn, lastEvent, LOCAL } from '../../../pipeline/read/st
 import type { DelayParts } from '../delay/store-clock.ts';
 import { listedEvents } from '../dispatch/checkpoint.ts';
 import type { GroupCheckpoint } from '../dispatch/checkpoint.ts';
-import { EventSource, LOAD_PLACES_MAX, visibilityOf } from '../feed/event-source.ts';
+import { LOAD_PLACES_MAX, visibilityOf } from '../feed/event-source.ts';
 import type { SourceRemovals } from '../feed/removals.ts';
 import { placeInStream } from '../feed/start-place.ts';
+import { eventsOfGroup } from '../schedule/due-source.ts';
+import { SPAN_MICROS } from '../schedule/due-time.ts';
+import { LinkStream } from '../schedule/link-stream.ts';
 import type { GroupDefinition } from '../state/records.ts';
 import { NO_EVENTS, sum, tallyOf } from './tally.ts';
 import type { Tally } from './tally.ts';
@@ -27,6 +30,11 @@ export interface Unsettled extends Omit<GroupCheckpoint, 'parked'> {
   readonly oldestCreatedAt: number | null;
   /** Whether it is known that no event above `after` waits. */
   readonly isCaughtUp: boolean;
+}
+
+/** Returns the stream whose revisions are the places of the consumer group, if there is one. */
+export function streamOf({ source, settings }: GroupDefinition): string | null {
+  return source.kind === 'stream' && settings.dueAt === undefined ? source.streamId : null;
 }
 
 /**
@@ -62,7 +70,11 @@ export async function withOldest(
   lag: Tally,
   signal: AbortSignal,
 ): Promise<Tally> {
-  if (lag.isExact || lag.count === 0 || group.source.kind === 'stream') return lag;
+  if (lag.isExact || lag.last === -1 || streamOf(group) !== null) return lag;
+  if (group.settings.dueAt !== undefined) {
+    const [link] = await new LinkStream(parts.pipeline, group.name, 'due').read(lag.first, signal);
+    return { ...lag, oldest: Math.min(lag.oldest, (link?.span ?? Infinity) * SPAN_MICROS) };
+  }
   const visibility = visibilityOf(parts, group);
   const from = { kind: 'position', position: lag.first } as const;
   const events = { filter: null, includeSystem: true, ...(visibility !== null && { visibility }) };
@@ -96,11 +108,12 @@ export class GroupLag {
       return now < time;
     };
     const counted = this.#counting.then(async () => {
-      const counting = { source: new EventSource(this.#parts, group), removals, signal, hasTime: until(late) };
+      const source = eventsOfGroup(this.#parts, group, { links: unsettled.links });
+      const counting = { source, removals, signal, hasTime: until(late) };
       // Many open events must not keep the others from ever being counted.
       const half = { ...counting, hasTime: until((clock.monotonicMillis() + late) / 2) };
       const known = sum(await countOpen(unsettled, half), await countPostponed(unsettled, half));
-      if (group.source.kind === 'stream' || unsettled.isCaughtUp) return known;
+      if (streamOf(group) !== null || unsettled.isCaughtUp) return known;
       // Fewer events are due after the delay was raised, or the clock was set back.
       if (group.settings.delayMillis !== undefined) this.#unread.forgetAbove(end - 1);
       return sum(known, await this.#unread.count(unsettled.after ?? -1, end - 1, counting));

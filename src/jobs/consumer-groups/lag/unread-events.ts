@@ -8,14 +8,14 @@
  * Invariant: the ranges are adjacent and ascending. The count of a stale one is an upper bound.
  */
 import { isStoreError } from '../../../domain/errors.ts';
-import type { EventSource } from '../feed/event-source.ts';
+import type { GroupEvents } from '../feed/event-source.ts';
 import type { SourceRemovals } from '../feed/removals.ts';
 import { NO_EVENTS, sum, tallyOf } from './tally.ts';
 import type { Tally } from './tally.ts';
 
 /** What one call may use. */
 export interface Counting {
-  readonly source: EventSource;
+  readonly source: GroupEvents;
   readonly removals: SourceRemovals;
   /** It is called before each read, and ends the count by returning false. */
   readonly hasTime: () => boolean;

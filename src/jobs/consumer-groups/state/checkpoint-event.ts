@@ -18,31 +18,35 @@ import { listedEvents } from '../dispatch/checkpoint.ts';
 import type { GroupCheckpoint, HashedEvents, MissedCounts, OpenPlace } from '../dispatch/checkpoint.ts';
 import type { PostponedKey } from '../dispatch/postponed-keys.ts';
 import { jsonEvent } from '../../job-events.ts';
+import { SPAN_MICROS, spanOf } from '../schedule/due-time.ts';
 import { isCount, isCounts } from './records.ts';
 
 const CHECKPOINT = '$checkpoint';
 
-type Ordering = Pick<GroupSettings, 'strategy' | 'tagPrefix'>;
+type Ordering = Pick<GroupSettings, 'strategy' | 'tagPrefix' | 'dueAt'>;
 type Places = Pick<GroupCheckpoint, 'after' | 'open' | 'replay'>;
 
 /** Encodes a checkpoint of a consumer group with these settings. */
 export function checkpointEvent(checkpoint: GroupCheckpoint, ordering: Ordering): ProposedEvent {
   const { postponed, postponedEvents, parked, missed } = checkpoint;
+  const links = checkpoint.links?.size ? [...checkpoint.links] : undefined;
   const { places, hashes } = listedEvents(checkpoint);
   const order = orderOf(ordering);
   const replay = hashes.some(Boolean) && { order, replay: hashesText(hashes) };
   const all = { ...placesOf(checkpoint, places), ...replay };
-  if (postponed.length === 0) return jsonEvent(CHECKPOINT, { ...all, parked, missed });
+  if (postponed.length === 0) return jsonEvent(CHECKPOINT, { ...all, parked, missed, links });
   const after = Math.min(...postponed.map(({ place }) => place)) - 1;
   const earlier = places.filter((place) => place <= after);
   const before = placesOf({ ...checkpoint, after: after === -1 ? null : after }, earlier);
+  // No erasure reaches a checkpoint, so it must not have an exact due time.
+  const stored = (micros: number): number => (ordering.dueAt === undefined ? micros : spanOf(micros) * SPAN_MICROS);
   const exact = {
     ...all,
     order,
-    postponed: postponed.map(({ key, place, revision, createdAt }) => [key, place, revision, createdAt]),
+    postponed: postponed.map(({ key, place, revision, createdAt }) => [key, place, revision, stored(createdAt)]),
     postponedEvents,
   };
-  return jsonEvent(CHECKPOINT, { ...before, parked, missed, exact });
+  return jsonEvent(CHECKPOINT, { ...before, parked, missed, links, exact });
 }
 
 /** Encodes the checkpoint of a consumer group that begins after a place. */
@@ -68,10 +72,14 @@ export function isStartEvent({ data, revision }: Pick<RecordedEvent, 'data' | 'r
 
 /** Decodes a checkpoint for a consumer group with these settings. Null when it is invalid. */
 export function readCheckpoint(data: Uint8Array, ordering: Ordering): GroupCheckpoint | null {
-  const { parked, missed, exact, ...places } = decodeObject(data) ?? {};
+  const { parked, missed, links, exact, ...places } = decodeObject(data) ?? {};
   const coarse = readPlaces(places, ordering);
   if (coarse === null || !isCount(parked)) return null;
-  const without = { ...coarse, parked, postponed: [], postponedEvents: 0, ...(isMissed(missed) && { missed }) };
+  const optional = {
+    ...(isMissed(missed) && { missed }),
+    ...(Array.isArray(links) && links.every(isCounts) && { links: new Map(links as [number, number][]) }),
+  };
+  const without = { ...coarse, parked, postponed: [], postponedEvents: 0, ...optional };
   if (typeof exact !== 'object' || exact === null) return without;
   const { order, postponed, postponedEvents, ...rest } = exact as Record<string, unknown>;
   const fine = readPlaces({ ...rest, order }, ordering);

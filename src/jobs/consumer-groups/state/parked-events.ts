@@ -34,9 +34,15 @@ const ANY = { kind: 'any' } as const;
 
 /** Decodes an entry of the stream of parked events. Null: it parks no event. */
 export function readParked({ data, revision, createdAt }: RecordedEvent): StoredParkedEvent | null {
-  const { place, key, attempts, reason, parkedAt } = decodeObject(data) ?? {};
+  const { place, link, key, attempts, reason, parkedAt } = decodeObject(data) ?? {};
   if (!isCount(place) || !isCount(attempts) || typeof key !== 'string' || typeof reason !== 'string') return null;
-  return { id: revision, parkedAt: isCount(parkedAt) ? parkedAt : createdAt, place, key, attempts, reason };
+  const parking = { place, key, attempts, reason, ...(isCount(link) && { link }) };
+  return { id: revision, parkedAt: isCount(parkedAt) ? parkedAt : createdAt, ...parking };
+}
+
+/** Returns the place by which a parked event is read. With due times, that is its position. */
+export function sourcePlaceOf({ place, link = place }: Parking): number {
+  return link;
 }
 
 /** The ids that an entry of the stream of parked events takes out. Null: it is no such entry. */

@@ -10,11 +10,11 @@ import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { EventPipeline } from '../../../pipeline/event-pipeline.ts';
 import { eventsIn, LOCAL, streamBatches, streamEvents } from '../../../pipeline/read/stream-reads.ts';
 import { PARKED_MAX } from '../dispatch/parking-lot.ts';
-import { readParked, readUnparked } from './parked-events.ts';
+import { readParked, readUnparked, sourcePlaceOf } from './parked-events.ts';
 import type { StoredParkedEvent } from './parked-events.ts';
 import type { GroupDefinition } from './records.ts';
 
-/** The ascending ids of the parked events, and the place of each. */
+/** The ascending ids of the parked events, and the {@link sourcePlaceOf} each. */
 export interface ParkedIndex {
   readonly ids: readonly number[];
   readonly places: readonly number[];
@@ -99,7 +99,7 @@ export class ParkedList {
       const parked = unparked === null ? readParked(event) : null;
       if (parked === null) continue;
       added.ids.push(parked.id);
-      added.places.push(parked.place);
+      added.places.push(sourcePlaceOf(parked));
     }
     if (next > before.next) apply();
     return { ...before, ids, places, next };

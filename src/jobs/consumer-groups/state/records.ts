@@ -9,7 +9,7 @@ import type { DeletionAppend } from '../../../domain/append.ts';
 import { DEFAULT_GROUP_SETTINGS, validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource, LastCheckpoint } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
-import { SECOND_VERSION_LEVEL } from '../../../domain/feature-level.ts';
+import { DUE_TIME_LEVEL, SECOND_VERSION_LEVEL } from '../../../domain/feature-level.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
 import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { jsonEvent } from '../../job-events.ts';
@@ -36,6 +36,7 @@ export interface GroupDefinition {
   /**
    * Events that were created before this time, in microseconds, are not delivered. A place cannot
    * express that while the time lies in the future. It does not apply up to the place of a seek.
+   * With due times, it applies to those, and not to the times of creation.
    */
   readonly startsAt?: number;
   /**
@@ -69,6 +70,8 @@ export type GroupChange =
 const CREATED = '$group-created';
 /** The format has a type of its own for the definition of a consumer group with a delay. */
 const CREATED_DELAYED = '$group-created-delayed';
+/** A release without due times must not serve such a consumer group: it would deliver at once. */
+const CREATED_SCHEDULED = '$group-created-scheduled';
 const UPDATED = '$group-updated';
 const DELETED = '$group-deleted';
 
@@ -79,7 +82,9 @@ export function changeEvent(change: GroupChange): ProposedEvent {
   switch (change.kind) {
     case 'created': {
       const { id, ...rest } = change.definition;
-      return jsonEvent(rest.settings.delayMillis === undefined ? CREATED : CREATED_DELAYED, rest, id);
+      const { delayMillis, dueAt } = rest.settings;
+      if (dueAt !== undefined) return jsonEvent(CREATED_SCHEDULED, rest, id);
+      return jsonEvent(delayMillis === undefined ? CREATED : CREATED_DELAYED, rest, id);
     }
     case 'updated': {
       const { kind: _, ...members } = change;
@@ -94,8 +99,9 @@ export function changeEvent(change: GroupChange): ProposedEvent {
   }
 }
 
-/** Returns the feature level that the change needs. A member below it would use another filter. */
+/** Returns the feature level that the change needs. A member below it would misread the group. */
 export function levelOf(change: GroupChange): number | undefined {
+  if (change.kind === 'created' && change.definition.settings.dueAt !== undefined) return DUE_TIME_LEVEL;
   const source = change.kind === 'created' ? change.definition.source : null;
   const hasBoth = source?.kind === 'all' && source.filter?.kind === 'query' && 'streamPrefix' in source.filter;
   return hasBoth || 'source' in change ? SECOND_VERSION_LEVEL : undefined;
@@ -116,7 +122,7 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
     const complete = { ...DEFAULT_GROUP_SETTINGS, ...(settings as Partial<GroupSettings>) };
     validateGroupSettings(complete, 'settings');
     if (type === UPDATED) return { kind: 'updated', name, settings: complete, ...optional, ...gained(source, others) };
-    if (type !== CREATED && type !== CREATED_DELAYED) return null;
+    if (![CREATED, CREATED_DELAYED, CREATED_SCHEDULED].includes(type)) return null;
     validateGroupSource(source as GroupSource, 'source');
     const definition = { name, source: source as GroupSource, settings: complete, id, ...optional };
     const { aclNames } = others;
@@ -146,9 +152,13 @@ function optionalIn(members: Record<string, unknown>): Partial<UpdatedGroup> {
   };
 }
 
-/** Whether the time at which the consumer group starts excludes an event. */
-export function isTooEarly({ startsAt = 0, seek }: GroupDefinition, place: number, createdAt: number): boolean {
-  return createdAt < startsAt && place > (seek?.outcome.after ?? -1);
+/** Whether the time at which the consumer group starts excludes an event by its creation. */
+export function isTooEarly(
+  { startsAt = 0, seek, settings }: Pick<GroupDefinition, 'startsAt' | 'seek' | 'settings'>,
+  place: number,
+  createdAt: number,
+): boolean {
+  return createdAt < startsAt && settings.dueAt === undefined && place > (seek?.outcome.after ?? -1);
 }
 
 function isTexts(value: unknown): value is string[] {

@@ -10,6 +10,7 @@ export const STORED_SEEK = z.object({
   id: z.string(),
   outcome: z.object({
     after: count.nullable(),
+    dueFrom: z.string().optional(),
     repeatedMax: count,
     skippedMax: count,
     parkedKept: count,

@@ -159,6 +159,7 @@ export interface Group {
   readonly stopped?: boolean;
   readonly replaying?: number;
   readonly nextDueTime?: string;
+  readonly waitingEvents?: number;
   readonly removedEvents?: number;
   readonly possiblyRemovedEvents?: number;
   readonly lagIsUpperBound: boolean;

@@ -2,8 +2,9 @@
  * The dialogs that create, change and delete a consumer group. The server validates the values.
  */
 import type { VNode } from 'preact';
-import { formatDuration } from '../../../config/duration.ts';
-import { continuationText } from '../../../domain/consumer-group.ts';
+import { formatDuration, parseOffset } from '../../../config/duration.ts';
+import { continuationText, waitsUntilDue } from '../../../domain/consumer-group.ts';
+import { dueAtNamed } from '../../../domain/due-at.ts';
 import { NEW_GROUP } from '../../../domain/parked-policy.ts';
 import type { GroupNumbers, GroupSettings } from '../../../domain/consumer-group.ts';
 import { counted } from '../../../lib/text/quantities.ts';
@@ -55,8 +56,8 @@ export function NewGroup(): VNode {
   const { may } = useSession();
   const run = async (values: Values): Promise<string | VNode> => {
     const name = values('name');
-    const settings = changedSettings(values, NEW_GROUP);
-    const source = 'delayMillis' in settings ? 'delayedSource' : 'source';
+    const settings = { ...changedSettings(values, NEW_GROUP), ...dueAtOf(values) };
+    const source = waitsUntilDue(settings) ? 'delayedSource' : 'source';
     const group = { name, [source]: sourceOf(values), ...startOf(values), settings };
     if (values('pushes') !== '') {
       await send('POST', 'webhooks', {}, { group, webhook: webhookOf(values) });
@@ -185,6 +186,18 @@ function SettingFields(props: { values: Values; settings: GroupSettings; isNew: 
           hint="Each event is delivered when it is this old, such as 30m or 14d. Later, you can change a delay, but not add or remove one."
         />
       )}
+      {isNew && (
+        <div class="columns pairs">
+          <Field
+            label="Due time"
+            name="dueAt"
+            hint="Or deliver each event at the time in a field, such as data.dueAt. This cannot change later."
+          />
+          {values('dueAt') !== '' && (
+            <Field label="Offset" name="dueOffset" hint="It is added to that time, such as 14d or -1h." />
+          )}
+        </div>
+      )}
       <details open={!isNew}>
         <summary>Retries and limits</summary>
         <div class="columns pairs">
@@ -199,6 +212,13 @@ function SettingFields(props: { values: Values; settings: GroupSettings; isNew: 
       </details>
     </>
   );
+}
+
+function dueAtOf(values: Values): Pick<GroupSettings, 'dueAt'> {
+  if (values('dueAt') === '') return {};
+  const offset = parseOffset(values('dueOffset') || '0');
+  if (offset === null) throw new Error('Offset must be a duration with a unit, like 14d or -1h');
+  return { dueAt: dueAtNamed(values('dueAt'), offset, 'Due time') };
 }
 
 /** Returns only what the user has changed, so that the changes of other people stay. */

@@ -2,7 +2,8 @@
  * One consumer group: its lag, its consumers or webhook, and its parked events.
  */
 import type { VNode } from 'preact';
-import { removalWarning } from '../../../domain/consumer-group.ts';
+import { removalWarning, waitsUntilDue } from '../../../domain/consumer-group.ts';
+import { describeDueAt } from '../../../domain/due-at.ts';
 import { counted, describeDuration } from '../../../lib/text/quantities.ts';
 import { get } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
@@ -88,21 +89,22 @@ export function GroupView({ params }: PageRoute): VNode {
   );
 }
 
-/** With a delay, the lag counts only due events, and others may wait. */
+/** With a delay or due times, the lag counts only due events, and others may wait. */
 function lagDetail({ lagMillis, settings }: Group): string {
-  if (settings.delayMillis === undefined)
-    return lagMillis === 0 ? 'no event waits' : `the oldest has waited ${age(lagMillis)}`;
+  if (!waitsUntilDue(settings)) return lagMillis === 0 ? 'no event waits' : `the oldest has waited ${age(lagMillis)}`;
   return lagMillis === 0 ? 'no event is due' : `the oldest has been due for ${age(lagMillis)}`;
 }
 
 function Delay({ group }: { group: Group }): VNode | null {
-  const { settings, nextDueTime } = group;
-  if (settings.delayMillis === undefined) return null;
+  const { settings, nextDueTime, waitingEvents } = group;
+  if (!waitsUntilDue(settings)) return null;
+  const { dueAt, delayMillis = 0 } = settings;
   const warning = removalWarning(group);
   return (
     <>
       <p>
-        Events are delivered after {describeDuration(settings.delayMillis)}.
+        Events are delivered <Text of={dueAt ? describeDueAt(dueAt) : `after ${describeDuration(delayMillis)}`} />.
+        {waitingEvents !== undefined && ` Not due yet: ${counted(waitingEvents, 'event')}.`}
         {nextDueTime && (
           <>
             {' '}

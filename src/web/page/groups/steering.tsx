@@ -28,7 +28,8 @@ export function Steering({ group: { name, source, stopped } }: { group: Group })
     const to = values('start') === 'first' ? FIRST : startOf(values);
     const plan = await seek(name, { ...to, dryRun: true });
     // The events that arrive from now on were not counted, so they are not skipped.
-    const counted = typeof plan.after === 'number' ? { after: plan.after } : FIRST;
+    const place = typeof plan.after === 'number' ? { after: plan.after } : FIRST;
+    const counted = plan.dueFrom === undefined ? place : { fromTime: plan.dueFrom };
     return <ConfirmSeek name={name} plan={plan} to={'end' in to ? counted : to} />;
   };
   return (

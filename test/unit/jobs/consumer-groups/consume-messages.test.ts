@@ -74,10 +74,15 @@ describe('a request of a consumer', () => {
     ['consumer_id', () => read({ consumerId: 'c'.repeat(256) }), () => read({ consumerId: 'c'.repeat(257) })],
     ['credits', () => read({ credits: 1_000_000 }), () => read({ credits: 1_000_001 })],
     ['refused[0].reason', () => read(refusal('r'.repeat(1024), 0)), () => read(refusal('r'.repeat(1025), 0))],
-    ['refused[0].retry_after_millis', () => read(refusal('', 3_600_000)), () => read(refusal('', 3_600_001))],
   ])('has a limit for %s', (field, allowed, refused) => {
     expect(allowed).not.toThrow();
     expect(refused).toThrow(expect.objectContaining({ details: expect.objectContaining({ field }) as unknown }));
+  });
+
+  it('parks an event whose retry would wait more than an hour', () => {
+    expect(read(refusal('', 3_600_000))).toMatchObject({ refused: [{ refusal: { kind: 'retry' } }] });
+    const reason = expect.stringMatching(/dueAt.*not yet/) as unknown;
+    expect(read(refusal('not yet', 3_600_001))).toMatchObject({ refused: [{ refusal: { kind: 'park' }, reason }] });
   });
 });
 

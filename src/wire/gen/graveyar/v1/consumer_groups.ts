@@ -204,7 +204,31 @@ export interface GroupSettings {
    * at once. A new consumer group needs delayed_source with it. Later, a delay can be changed, but
    * not added or removed.
    */
-  delayMillis?: number | undefined;
+  delayMillis?:
+    | number
+    | undefined;
+  /**
+   * Each event is delivered at the time in one of its fields. A new consumer group needs
+   * delayed_source with it. It cannot be added, removed or changed later.
+   */
+  dueAt: DueAt | undefined;
+}
+
+/**
+ * The field that has the due time of an event: text in ISO 8601 with Z or an offset. An event
+ * without such a time is parked. Exactly one of data and metadata must be set.
+ */
+export interface DueAt {
+  /** The path of the field in the data, such as "terms.dueAt". */
+  data?:
+    | string
+    | undefined;
+  /** The path of the field in the metadata. */
+  metadata?:
+    | string
+    | undefined;
+  /** It is added to the time: up to 3,650 days in either direction. */
+  offsetMillis?: number | undefined;
 }
 
 /** Creates a consumer group. */
@@ -227,7 +251,7 @@ export interface CreateGroupRequest {
     /** With new events only. */
     { $case: "end"; end: CreateGroupRequest_FromEnd }
     | //
-    /** With the first event created at or after this time. */
+    /** With the first event created at or after this time. With due_at: the events due from then on. */
     { $case: "fromTime"; fromTime: Timestamp }
     | undefined;
   /** The store that `after` belongs to. Another store answers STORE_CHANGED. Not set: any. */
@@ -247,7 +271,7 @@ export interface CreateGroupRequest {
   imported?:
     | ImportedGroup
     | undefined;
-  /** Takes the place of source if settings.delay_millis is above 0. */
+  /** Takes the place of source if settings.delay_millis is above 0, or settings.due_at is set. */
   delayedSource?: GroupSource | undefined;
 }
 
@@ -330,7 +354,8 @@ export interface DeleteGroupResponse {
 
 /**
  * Sets the progress of a consumer group. All events after the new place are delivered, and all
- * unsettled events before it are skipped.
+ * unsettled events before it are skipped. With due_at, a time is a due time, the end is the present,
+ * after is refused, and no event is skipped before it is due.
  */
 export interface SeekGroupRequest {
   /** The consumer group. */
@@ -381,7 +406,14 @@ export interface SeekGroupResponse {
   /** The parked events after the new place. They are no longer parked, and are delivered in their turn. */
   parkedAgain: number;
   /** It is set if the start is a time in the future, or any time with a delay. */
-  startWarning?: string | undefined;
+  startWarning?:
+    | string
+    | undefined;
+  /**
+   * With due_at, in place of after: the events that are due from this time on are delivered. It is
+   * text in ISO 8601.
+   */
+  dueFrom?: string | undefined;
 }
 
 /** Stops a consumer group. */
@@ -451,7 +483,7 @@ export interface ConsumerGroup {
   consumers: GroupMember[];
   /**
    * Every event up to this position is settled, or up to this revision when the source is a stream.
-   * Not set: none.
+   * Not set: none, or the consumer group has due_at.
    */
   settledUntil?:
     | number
@@ -464,9 +496,9 @@ export interface ConsumerGroup {
   parked: number;
   /** Redeliveries since the consumer group last started to run. It runs while it has consumers. */
   redeliveries: number;
-  /** Events that the consumer group still has to handle. With a delay, only those that are due. */
+  /** Events that the consumer group still has to handle. Only those that are due count. */
   lagEvents: number;
-  /** Age of the oldest event that is not known to be settled, less the delay. 0: there is none. */
+  /** How long the oldest event that is not known to be settled has been due. 0: there is none. */
   lagMillis: number;
   /**
    * Whether there was no time to count all events, so that lag_events may be too high. The next
@@ -485,17 +517,17 @@ export interface ConsumerGroup {
   fromTime:
     | Timestamp
     | undefined;
-  /** With a delay: when the next event becomes due. Not set: no such event was found. */
+  /** With a delay or due_at: when the next event becomes due. Not set: no such event was found. */
   nextDueTime:
     | Timestamp
     | undefined;
-  /** With a delay: the events that were removed before the consumer group got to them. */
+  /** With a delay or due_at: the events that were removed before the consumer group got to them. */
   removedEvents?:
     | number
     | undefined;
   /**
-   * With a delay: up to this many more were removed. Too little is left of them to tell whether the
-   * consumer group would have delivered them.
+   * Up to this many more were removed. Too little is left of them to tell whether the consumer
+   * group would have delivered them.
    */
   possiblyRemovedEvents?:
     | number
@@ -513,7 +545,11 @@ export interface ConsumerGroup {
     | boolean
     | undefined;
   /** The replayed events that are not settled yet, and the new events that wait behind them. */
-  replaying?: number | undefined;
+  replaying?:
+    | number
+    | undefined;
+  /** With due_at: the events that are not due yet, including those that were removed meanwhile. */
+  waitingEvents?: number | undefined;
 }
 
 /** Why a consumer group cannot go on. */
@@ -607,7 +643,7 @@ export interface Refusal {
   /** What happens to the event. Not set: it is delivered again after the delay in the settings. */
   action:
     | //
-    /** It is delivered again after this time, up to 1 h. */
+    /** It is delivered again after this time. With more than 1 h, it is parked instead: see due_at. */
     { $case: "retryAfterMillis"; retryAfterMillis: number }
     | //
     /** It is parked. */
@@ -1129,6 +1165,7 @@ function createBaseGroupSettings(): GroupSettings {
     checkpointMillis: undefined,
     bufferEvents: undefined,
     delayMillis: undefined,
+    dueAt: undefined,
   };
 }
 
@@ -1172,6 +1209,9 @@ export const GroupSettings: MessageFns<GroupSettings> = {
     }
     if (message.delayMillis !== undefined) {
       writer.uint32(104).uint64(message.delayMillis);
+    }
+    if (message.dueAt !== undefined) {
+      DueAt.encode(message.dueAt, writer.uint32(114).fork()).join();
     }
     return writer;
   },
@@ -1291,6 +1331,82 @@ export const GroupSettings: MessageFns<GroupSettings> = {
             }
 
             message.delayMillis = longToNumber(reader.uint64());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.dueAt = DueAt.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDueAt(): DueAt {
+  return { data: undefined, metadata: undefined, offsetMillis: undefined };
+}
+
+export const DueAt: MessageFns<DueAt> = {
+  encode(message: DueAt, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.data !== undefined) {
+      writer.uint32(10).string(message.data);
+    }
+    if (message.metadata !== undefined) {
+      writer.uint32(18).string(message.metadata);
+    }
+    if (message.offsetMillis !== undefined) {
+      writer.uint32(24).int64(message.offsetMillis);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DueAt {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDueAt();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.data = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.metadata = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.offsetMillis = longToNumber(reader.int64());
             continue;
           }
         }
@@ -2127,7 +2243,15 @@ export const SeekGroupRequest_FromStart: MessageFns<SeekGroupRequest_FromStart> 
 };
 
 function createBaseSeekGroupResponse(): SeekGroupResponse {
-  return { after: undefined, repeatedMax: 0, skippedMax: 0, parkedKept: 0, parkedAgain: 0, startWarning: undefined };
+  return {
+    after: undefined,
+    repeatedMax: 0,
+    skippedMax: 0,
+    parkedKept: 0,
+    parkedAgain: 0,
+    startWarning: undefined,
+    dueFrom: undefined,
+  };
 }
 
 export const SeekGroupResponse: MessageFns<SeekGroupResponse> = {
@@ -2149,6 +2273,9 @@ export const SeekGroupResponse: MessageFns<SeekGroupResponse> = {
     }
     if (message.startWarning !== undefined) {
       writer.uint32(50).string(message.startWarning);
+    }
+    if (message.dueFrom !== undefined) {
+      writer.uint32(58).string(message.dueFrom);
     }
     return writer;
   },
@@ -2212,6 +2339,14 @@ export const SeekGroupResponse: MessageFns<SeekGroupResponse> = {
             }
 
             message.startWarning = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.dueFrom = reader.string();
             continue;
           }
         }
@@ -2637,6 +2772,7 @@ function createBaseConsumerGroup(): ConsumerGroup {
     startWarning: undefined,
     stopped: undefined,
     replaying: undefined,
+    waitingEvents: undefined,
   };
 }
 
@@ -2707,6 +2843,9 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
     }
     if (message.replaying !== undefined) {
       writer.uint32(176).uint64(message.replaying);
+    }
+    if (message.waitingEvents !== undefined) {
+      writer.uint32(184).uint64(message.waitingEvents);
     }
     return writer;
   },
@@ -2898,6 +3037,14 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
             }
 
             message.replaying = longToNumber(reader.uint64());
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.waitingEvents = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -1,7 +1,8 @@
 /**
- * Composes a server in memory: a cluster of one with the real log, state, pipeline, consumer groups
- * and both APIs. It shares its process with an application, so unlike `startServer` it reads no
- * settings, has no metrics and changes nothing in the process. Must not import native code.
+ * Composes a server in memory: a cluster of one with the real log, state, pipeline, consumer
+ * groups, webhooks and both APIs. It shares its process with an application, so unlike
+ * `startServer` it reads no settings, has no metrics and changes nothing in the process. Must not
+ * import native code.
  */
 import { randomUUID } from 'node:crypto';
 import { newClusterKey } from '../cluster/membership/cluster-secrets.ts';
@@ -10,8 +11,13 @@ import { createGrpcServer } from '../grpc/grpc-server.ts';
 import { kurrentMethods } from '../grpc/kurrent/methods.ts';
 import { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
 import { Projections } from '../jobs/projections/projections.ts';
-import { systemClock as clock } from '../lib/clock.ts';
+import { Webhooks } from '../jobs/webhooks/webhooks.ts';
+import type { WebhooksOptions } from '../jobs/webhooks/webhooks.ts';
+import { defined } from '../lib/assert.ts';
+import { systemClock } from '../lib/clock.ts';
+import type { Clock } from '../lib/clock.ts';
 import { KiB, MiB } from '../lib/sizes.ts';
+import { parseDestination } from '../net/destinations.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
 import { IndexCatalog } from '../pipeline/system/index-catalog.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
@@ -32,13 +38,24 @@ const logger: Logger = {
   },
 };
 
-/** Starts a server on a free port. Call `stop` once. */
-export async function startMemoryServer(): Promise<{ readonly address: string; readonly stop: () => Promise<void> }> {
-  const node = await openMemoryMember();
+export interface MemoryServer {
+  readonly address: string;
+  /** Tells the server that its clock has jumped ahead. */
+  readonly wake: () => void;
+  /** Returns the number of events, including all that were acknowledged. */
+  readonly end: (signal: AbortSignal) => Promise<number>;
+  /** Call it once. */
+  readonly stop: () => Promise<void>;
+}
+
+/** Starts a server on a free port. `clock` gives events their times, and may jump by any span. */
+export async function startMemoryServer(clock: Clock = systemClock): Promise<MemoryServer> {
+  const node = await openMemoryMember(clock);
   const { store, admin } = node;
-  const pipeline = createPipeline(store, { logger, onFatal, append: { logger } });
-  const groups = new ConsumerGroups({ pipeline, store, leadership: admin, clock, logger });
-  const access = new AccessControl({ pipeline, clock, logger, required: false });
+  const pipeline = createPipeline(store, { clock, logger, onFatal, append: { logger, clockStepMillisMax: Infinity } });
+  const access = new AccessControl({ pipeline, clock: systemClock, logger, required: false });
+  const webhooks = openWebhooks({ access, store });
+  const groups = new ConsumerGroups({ pipeline, store, leadership: admin, clock, logger, webhooks });
   const projections = new Projections({ pipeline, store, leadership: admin, access, clock, logger });
   const grpc = createGrpcServer({
     pipeline,
@@ -47,23 +64,37 @@ export async function startMemoryServer(): Promise<{ readonly address: string; r
     indexes: new IndexCatalog(store, pipeline),
     access,
     logger,
-    clock,
+    clock: systemClock,
     onFatal,
     host: HOST,
     port: 0,
     cluster: { admin, forwardTls: null },
     more: kurrentMethods,
   });
-  const stop = (): Promise<void> => stopParts({ node, pipeline, groups, projections, access, grpc }, clock, 0);
+  const stop = (): Promise<void> => stopParts({ node, pipeline, groups, projections, access, grpc }, systemClock, 0);
+  const end = (signal: AbortSignal): Promise<number> => store.awaitLinearizable(signal).then(() => store.appliedEnd);
   try {
-    return { address: `${HOST}:${(await grpc.start()).port}`, stop };
+    return { address: `${HOST}:${(await grpc.start()).port}`, wake: () => groups.wake(), end, stop };
   } catch (error) {
     await stop();
     throw error;
   }
 }
 
-function openMemoryMember(): Promise<ReplicatedNode> {
+/** Only this machine is allowed, so that a test cannot push to a real receiver by mistake. */
+function openWebhooks(parts: Pick<WebhooksOptions, 'access' | 'store'>): Webhooks {
+  const allowed = [defined(parseDestination('localhost'), 'the loopback addresses')];
+  const key = randomUUID();
+  return new Webhooks({
+    ...parts,
+    network: { allowed, environment: {}, clock: systemClock, names: { directory: '/etc' } },
+    readKeys: () => [key],
+    connectionsMax: Infinity,
+    observer: { of: () => () => undefined, forget: () => undefined },
+  });
+}
+
+function openMemoryMember(clock: Clock): Promise<ReplicatedNode> {
   const nothing = (): Promise<void> => Promise.resolve();
   return openMemberAt(
     {
@@ -86,7 +117,7 @@ function openMemoryMember(): Promise<ReplicatedNode> {
       newClusterKey,
     },
     // Segments are allocated whole, and the state has every event already.
-    { logger, segmentBytes: 256 * KiB, settings: { trimBytes: MiB } },
+    { clock, logger, segmentBytes: 256 * KiB, settings: { trimBytes: MiB } },
   );
 }
 

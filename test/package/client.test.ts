@@ -242,5 +242,10 @@ it.each(MANUALS)('the example application of %s compiles, passes its tests and r
   const commands = blocks.filter(({ language }) => language === 'console').flatMap(commandsOf);
   const outputs = [];
   for (const { command } of commands) outputs.push(await run(folder, env, 'sh', '-c', command));
-  expect(outputs).toEqual(['', expect.stringMatching(/ pass 2$/m), `${commands[2]?.shown.join('\n') ?? ''}\n`]);
+  const tests = blocks.flatMap(({ text }) => text.match(/^test\(/gm) ?? []).length;
+  expect(outputs).toEqual([
+    '',
+    expect.stringMatching(new RegExp(` pass ${tests}$`, 'm')),
+    `${commands[2]?.shown.join('\n') ?? ''}\n`,
+  ]);
 });

@@ -12,6 +12,8 @@ const PORTS = new Set(['src/lib/clock.ts', 'src/lib/random.ts', 'src/web/page/ti
  * the monotonic clock, which cannot be set.
  */
 const WALL_CLOCK_READERS = new Set([
+  // The test store has a clock that a test sets ahead.
+  'src/testing/test-store.ts',
   // An import reports the times that are in the future.
   'src/import-export/event-times.ts',
   'src/import-export/verify/judge-matches.ts',

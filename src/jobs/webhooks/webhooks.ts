@@ -21,12 +21,13 @@ import { configured } from './configure.ts';
 import type { Network } from './connect.ts';
 import { Pusher } from './pusher.ts';
 import type { PusherParts } from './pusher.ts';
-import { openReason, openSecrets, readKeys } from './secrets.ts';
+import { openReason, openSecrets } from './secrets.ts';
+import type { Keys } from './secrets.ts';
 
 export interface WebhooksOptions {
   readonly network: Network;
-  /** The file is read when it is needed, so a missing file stops nothing but webhooks. */
-  readonly keyFile: string;
+  /** Returns the keys, or why it cannot. So a missing file stops nothing but webhooks. */
+  readonly readKeys: () => Keys | string;
   readonly access: Pick<AccessControl, 'ownerOf' | 'actingFor'>;
   readonly store: { readonly identity: StoreIdentity | null };
   /** The number of file descriptors for all webhooks. */
@@ -48,8 +49,8 @@ export class Webhooks implements GroupWebhooks {
   }
 
   configure(change: WebhookChange, before: StoredWebhook | null, caller: Caller | null): StoredWebhook {
-    const { network, keyFile, access, store } = this.#options;
-    const keys = readKeys(keyFile);
+    const { network, readKeys, access, store } = this.#options;
+    const keys = readKeys();
     if (typeof keys === 'string') {
       throw withSubcode(invalidArgument('webhook', `the server cannot use its ${keys}`), 'WEBHOOK_KEY_UNUSABLE');
     }
@@ -64,7 +65,7 @@ export class Webhooks implements GroupWebhooks {
 
   openReason(reason: string, content: Uint8Array | null): string {
     return openReason(reason, content === null ? null : messageEvent(content), () => {
-      const keys = readKeys(this.#options.keyFile);
+      const keys = this.#options.readKeys();
       return typeof keys === 'string' ? [] : keys;
     });
   }
@@ -112,12 +113,12 @@ export class Webhooks implements GroupWebhooks {
     failures: FailureLog,
     signal: AbortSignal,
   ): Promise<never> {
-    const { network, keyFile, access, store, connectionsMax, observer } = this.#options;
+    const { network, readKeys, access, store, connectionsMax, observer } = this.#options;
     const { name, source } = group.definition;
     if (webhook.lineage !== store.identity?.lineage) {
       throw new Error(`this store is a restored or forked copy; if it should push to ${webhook.url}, ${SAVE_AGAIN}`);
     }
-    const keys = readKeys(keyFile);
+    const keys = readKeys();
     if (typeof keys === 'string') throw new Error(keys);
     const secrets = openSecrets(webhook.sealed, keys);
     if (secrets === null) {
@@ -146,7 +147,20 @@ export class Webhooks implements GroupWebhooks {
         count(outcome, millis);
         if (outcome === 'accepted' && !signal.aborted) group.hasAccepted = true;
       };
-      return await new Pusher({ ...parts, consumer, stalls, webhook, secrets, keys, network, hidden, observe }).run();
+      // Receivers check the time of a signature, so it must not follow the clock of a test store.
+      const { clock } = network;
+      return await new Pusher({
+        ...parts,
+        clock,
+        consumer,
+        stalls,
+        webhook,
+        secrets,
+        keys,
+        network,
+        hidden,
+        observe,
+      }).run();
     } finally {
       this.#reserved -= webhook.requestsMax;
       consumer?.leave(true);

@@ -34,7 +34,7 @@ export function openWebhooks(
   const network = { allowed, environment, clock, names: { directory: '/etc' } };
   return new Webhooks({
     network,
-    keyFile,
+    readKeys: () => readKeys(keyFile),
     access,
     store,
     observer,

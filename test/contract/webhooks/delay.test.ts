@@ -1,8 +1,9 @@
-// The delay of a consumer group for a webhook, over HTTP, in the CLI, and in the example.
-import { expect, it } from 'vitest';
+// Delays and due times for a webhook, over HTTP, in the CLI, and in the example.
+import { expect, it, onTestFinished } from 'vitest';
 import { groupsTable, groupText } from '../../../src/cli/consumer-groups/group-text.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
-import { DELAY_MILLIS_MAX } from '../../../src/domain/consumer-group.ts';
+import { DELAY_MILLIS_MAX } from '../../../src/domain/due-at.ts';
+import { startTestStore } from '../../../src/testing/index.ts';
 import { importFromManual } from '../../support/read-models/manual.ts';
 import { ADMIN } from '../../support/security/secured-service.ts';
 import { basic } from '../../support/web/api-client.ts';
@@ -58,23 +59,55 @@ it('shows a delay, and neither adds nor drops one', async () => {
   expect(groupText({ ...group, possiblyRemovedEvents: 2 })).toContain(': 2 events; too little is left to tell');
 });
 
+it('shows due times over HTTP and in the CLI', async () => {
+  const { service, client } = await webhookScene();
+  const api = (await webOfTest(service)).api.with(basic(ADMIN));
+  const source = { streamId: 's' };
+  const settings = { dueAt: { metadata: 'a b', offsetMillis: -3_600_000 } };
+  expect(await api.failure('POST /groups', { name: 'g', source, settings })).toMatch(
+    /^400 .*cannot be set with source/,
+  );
+  await api.ok('POST /groups', { name: 'g', delayedSource: source, settings });
+  await api.ok('POST /groups', { name: 'plain', source });
+  await api.ok('PATCH /groups/g', { settings });
+  expect(await api.failure('PATCH /groups/g', { settings: { dueAt: {} } })).toMatch(/^400 .*cannot change/);
+  expect(await api.failure('PATCH /groups/plain', { settings })).toMatch(/^400 .*cannot gain due times/);
+
+  await client.append('s', [{ type: 'placed', metadata: { 'a b': '2100-01-01T02:00+01:00' } }]);
+  const nextDueTime = expect.stringContaining('2100-01-01T00:00:00') as unknown;
+  expect(await api.ok('GET /groups/g')).toMatchObject({ group: { settings, waitingEvents: 1, nextDueTime } });
+  const text = groupText(await client.groups.get('g'));
+  for (const part of ['not due yet  1 event', "--due-at 'metadata.a b' --due-offset -1h"]) expect(text).toContain(part);
+  expect(text).not.toContain('settled');
+});
+
 interface Orders extends AsyncDisposable {
-  handle(id: string, action: string): Promise<unknown>;
+  handle(id: string, action: string | { payBy: Date }): Promise<unknown>;
+}
+
+async function example() {
+  const store = await startTestStore();
+  onTestFinished(store.stop);
+  const { client } = store;
+  const { startOrders } = (await importFromManual('example.md', 'orders.ts', {})) as {
+    startOrders: (client: GraveyarClient) => Promise<Orders>;
+  };
+  const types = async (id: string) => (await client.readStream(`order-${id}`).toArray()).map(({ type }) => type);
+  const place = { payBy: new Date(store.now().getTime() + 3_600_000) };
+  return { store, client, types, place, start: () => startOrders(client) };
 }
 
 it('the example cancels each unpaid order once, and no paid one', async () => {
-  const { client } = await webhookScene();
-  const example = await importFromManual('example.md', 'orders.ts', {});
-  const { startOrders } = example as { startOrders: (client: GraveyarClient, millis: number) => Promise<Orders> };
+  const { store, types, place, start } = await example();
   const ids = Array.from({ length: 20 }, (_, n) => String(n));
-  await using orders = await startOrders(client, 3_600_000);
-  for (const id of [...ids, 'paid', 'unpaid']) await orders.handle(id, 'place');
+  await using orders = await start();
+  await using second = await start();
+  for (const id of [...ids, 'paid', 'unpaid']) await orders.handle(id, place);
   await orders.handle('paid', 'pay');
-  // With the shorter delay, all orders are due while their payments arrive.
-  await using second = await startOrders(client, 1);
+  // All orders fall due while their payments arrive.
+  await store.advanceTime('1h');
   const payments = await Promise.allSettled(ids.map((id) => orders.handle(id, 'pay')));
-  await expect.poll(async () => (await client.groups.get('unpaid')).lagEvents).toBe(0);
-  const types = async (id: string) => (await client.readStream(`order-${id}`).toArray()).map(({ type }) => type);
+  await store.untilIdle({ deadlineMillis: 60_000 });
   expect(await types('unpaid')).toEqual(['order-placed', 'order-cancelled']);
   await second.handle('unpaid', 'expire');
   const outcomes = [...payments.map(({ status }) => status === 'fulfilled'), true, false];
@@ -83,19 +116,18 @@ it('the example cancels each unpaid order once, and no paid one', async () => {
   );
 });
 
-it('the example meets the deadlines of a customer who was forgotten', async () => {
-  const { client } = await webhookScene();
-  const example = await importFromManual('example.md', 'orders.ts', {});
-  const { startOrders } = example as { startOrders: (client: GraveyarClient, millis: number) => Promise<Orders> };
-  await using orders = await startOrders(client, 3_600_000);
-  for (const id of ['deleted', 'paid', 'unpaid']) await orders.handle(id, 'place');
-  await orders.handle('paid', 'pay');
-  await client.eraseMatching({ streamPrefix: 'order-' }, { reason: 'request' });
+it('the example goes on after orders were erased or deleted', async () => {
+  const { store, client, types, place, start } = await example();
+  await using orders = await start();
+  for (const id of ['deleted', 'erased', 'unpaid']) await orders.handle(id, place);
+  await store.untilIdle({ deadlineMillis: 60_000 });
+  await client.eraseEvents('order-erased', [0], { reason: 'request' });
   await client.deleteStream('order-deleted');
-  await using second = await startOrders(client, 1);
-  await second.handle('paid', 'expire');
-  const types = async (id: string) => (await client.readStream(`order-${id}`).toArray()).map(({ type }) => type);
-  await expect.poll(() => types('unpaid')).toEqual(['order-placed', 'order-cancelled']);
-  await expect.poll(() => client.groups.get('unpaid')).toMatchObject({ lagEvents: 0, parked: 0 });
-  expect(await types('paid')).toEqual(['order-placed', 'order-paid']);
+  await store.advanceTime('1h');
+  await store.untilIdle({ deadlineMillis: 60_000 });
+  expect(await Promise.all(['erased', 'unpaid'].map(types))).toEqual([
+    ['order-placed'],
+    ['order-placed', 'order-cancelled'],
+  ]);
+  expect(await client.groups.get('unpaid')).toMatchObject({ parked: 0, removedEvents: 2 });
 });

@@ -25,6 +25,7 @@ import { UserReconciler } from '../../../operator/declared/user-reconciler.ts';
 import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { Credentials } from '../../../src/client/index.ts';
+import { readKeys } from '../../../src/jobs/webhooks/secrets.ts';
 import { Webhooks } from '../../../src/jobs/webhooks/webhooks.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
@@ -124,7 +125,7 @@ export class UsersScene {
     const store = { identity: { clusterId: 'c', lineage: 'first' } };
     const parts = {
       network,
-      keyFile,
+      readKeys: () => readKeys(keyFile),
       store,
       observer: createWebhookMetrics(new MetricsRegistry()),
       connectionsMax: 100,

@@ -10,6 +10,7 @@ import type { AddressInfo } from 'node:net';
 import type { CloudEvent } from 'cloudevents';
 import { onTestFinished } from 'vitest';
 import type { GroupSettings, WebhookSettings } from '../../../src/client/index.ts';
+import { readKeys } from '../../../src/jobs/webhooks/secrets.ts';
 import { Webhooks } from '../../../src/jobs/webhooks/webhooks.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { parseDestination } from '../../../src/net/destinations.ts';
@@ -75,7 +76,7 @@ export async function webhookScene(allow = '127.0.0.1', environment: Record<stri
   const observer = createWebhookMetrics(new MetricsRegistry());
   const receiver = await startReceiver();
   const service = await startSecured({}, {}, {}, (access) => {
-    return new Webhooks({ network, keyFile, access, store, observer, connectionsMax: 100 });
+    return new Webhooks({ network, readKeys: () => readKeys(keyFile), access, store, observer, connectionsMax: 100 });
   });
   const client = service.as();
   const status = () => client.groups.get('hook');

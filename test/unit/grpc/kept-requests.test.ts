@@ -1,3 +1,4 @@
+// Which calls must give back their memory while other requests wait for it.
 import { expect, it, vi } from 'vitest';
 import { KeptRequests } from '../../../src/grpc/calls/limits/kept-requests.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';

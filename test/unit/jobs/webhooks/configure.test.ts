@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { configured } from '../../../../src/jobs/webhooks/configure.ts';
-import { openSecrets } from '../../../../src/jobs/webhooks/secrets.ts';
+import { openSecrets, readKeys } from '../../../../src/jobs/webhooks/secrets.ts';
 import type { StoredWebhook, WebhookChange } from '../../../../src/jobs/consumer-groups/state/webhook-record.ts';
 import { Webhooks } from '../../../../src/jobs/webhooks/webhooks.ts';
 import type { WebhooksOptions } from '../../../../src/jobs/webhooks/webhooks.ts';
@@ -31,7 +31,9 @@ it.each<readonly [string, WebhookChange, number, number]>([
 });
 
 it('tells operators of every release that the key of the server is to blame', async () => {
-  const webhooks = new Webhooks({ keyFile: join(import.meta.dirname, 'missing.key') } as WebhooksOptions);
+  const webhooks = new Webhooks({
+    readKeys: () => readKeys(join(import.meta.dirname, 'missing.key')),
+  } as WebhooksOptions);
   const configuring = Promise.resolve().then(() => webhooks.configure({}, null, null));
   await expectSubcode(configuring, 'WEBHOOK_KEY_UNUSABLE');
 });

@@ -1,6 +1,6 @@
 /**
- * What follows the orders of a soak: a subscription, a read model, a consumer group, a webhook and
- * two server projections. They all live through restarts of members.
+ * What follows the orders of a soak: a subscription, a read model, two consumer groups, a webhook
+ * and two server projections. They all live through restarts of members.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
@@ -14,7 +14,7 @@ import { SECRET, verified } from '../support/webhooks/verify.ts';
 import { WAIT_MILLIS } from './soak-cluster.ts';
 
 const filter = { kind: 'stream-prefix', prefix: 'order-' } as const;
-const FOLLOWERS = ['subscription', 'read model', 'group', 'webhook'] as const;
+const FOLLOWERS = ['subscription', 'read model', 'group', 'group with due times', 'webhook'] as const;
 const COUNT = '$init: () => ({ n: 0 })';
 const SCRIPTS = {
   total: `fromCategory('order').when({ ${COUNT}, placed(s, e) { s.n++; linkTo('links', e) } })`,
@@ -52,6 +52,7 @@ export class Followers {
       webhook: { url, secret: SECRET, batchMax: 20 },
     });
     await client.groups.create('pulled', { filter });
+    await client.groups.create('timed', { filter, settings: { dueAt: { metadata: 'dueAt' } } });
     for (const [name, script] of Object.entries(SCRIPTS))
       await client.serverProjections.create(name, script, { emit: true });
     const model = client.typed<{ type: 'placed' }>().readModel({
@@ -63,10 +64,11 @@ export class Followers {
       handle: (event) => this.#received('read model', event),
     });
     const worker = client.consume('pulled', (event) => this.#received('group', event), { concurrency: 20, signal });
+    const timed = client.consume('timed', (event) => this.#received('group with due times', event), { signal });
     const subscribe = async (): Promise<void> => {
       for await (const event of client.subscribe({ filter }, { signal })) this.#received('subscription', event);
     };
-    Promise.all([model.run({ signal }), worker.finished, subscribe()]).catch((error: unknown) => {
+    Promise.all([model.run({ signal }), worker.finished, timed.finished, subscribe()]).catch((error: unknown) => {
       this.#stopped.abort(error);
     });
   }

@@ -91,7 +91,8 @@ export class Workload {
   #event(buyer = randomUUID()): NewEvent {
     this.counts.events += 1;
     const data = { buyer, note: 'n'.repeat(this.#random.between(100, 300)) };
-    return { id: buyer, type: 'placed', data, metadata: { correlationId: buyer }, tags: [`buyer:${buyer}`] };
+    const metadata = { correlationId: buyer, dueAt: new Date(Date.now() + this.#random.between(-100, 500)) };
+    return { id: buyer, type: 'placed', data, metadata, tags: [`buyer:${buyer}`] };
   }
 
   async #order(): Promise<void> {

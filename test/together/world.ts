@@ -20,10 +20,12 @@ export const STREAMS = [...WRITABLE, 'card-acct-1', '$projections-lists-acct-1-r
 
 /** What follows the store in the background has this long to catch up. */
 const CATCH_UP_MILLIS = 20_000;
+/** Events are due within this time, so that later steps meet some that still wait. */
+const DUE_MILLIS_MAX = 1_500;
 
 export interface MarkedEvent {
   readonly type: 'noted';
-  readonly data: { readonly marker: string; readonly person: string };
+  readonly data: { readonly marker: string; readonly person: string; readonly dueAt: string };
   readonly tags: readonly string[];
 }
 
@@ -65,7 +67,8 @@ export class World {
     const prefix = `MARK${this.step}x`;
     const marker = `${prefix}${[...this.markers.keys()].filter((known) => known.startsWith(prefix)).length}Z`;
     this.markers.set(marker, { stream, person });
-    return { type: 'noted', data: { marker, person }, tags: [`person:${person}`] };
+    const dueAt = new Date(Date.now() + ((this.markers.size * 700) % DUE_MILLIS_MAX)).toISOString();
+    return { type: 'noted', data: { marker, person, dueAt }, tags: [`person:${person}`] };
   }
 
   /** The readable events of a stream, which may be missing or tombstoned. */

@@ -3,8 +3,8 @@
  * those that a healthy member gives before and afterwards.
  *
  * Events are appended, removed and erased meanwhile. But an event, its whole content, and the part
- * that an erasure of fields keeps, each appear once and vanish once. So the damaged member must have
- * what the healthy one had both times, and nothing that had vanished before.
+ * that an erasure of fields keeps, each appear once and vanish once. So the damaged member must
+ * have what the healthy one had both times, and nothing that had vanished before.
  */
 import { crc32 } from 'node:zlib';
 import { GraveyarClient, StreamNotFoundError, StreamTombstonedError } from '../../../src/client/index.ts';

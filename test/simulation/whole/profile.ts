@@ -90,7 +90,7 @@ const WEIGHTS: Readonly<Record<WholeFault, number>> = {
 
 const TICK_MILLIS = 10;
 /** The planted faults are known to be caught by these first seeds, without fields or jumps. */
-const FAULT_SEEDS = 1000;
+export const FAULT_SEEDS = 1000;
 /** More than the longest phase with faults. */
 const FAULTS_MILLIS_MAX = 6_000;
 

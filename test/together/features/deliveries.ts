@@ -1,6 +1,7 @@
 /**
- * The routes on which the store sends events to the user `staff`: a subscription, a consumer group
- * and a webhook. Each must deliver all events that the user may read, and no others.
+ * The routes on which the store sends events to the user `staff`: a subscription, consumer groups
+ * with and without due times, and a webhook. Each must deliver all events that the user may read,
+ * and no others.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -13,9 +14,11 @@ import { textOf, WRITABLE } from '../world.ts';
 import type { World } from '../world.ts';
 import type { Access } from './access.ts';
 
-type Route = 'subscription' | 'consumer group' | 'webhook';
+type Route = 'subscription' | 'consumer group' | 'due times' | 'webhook';
 
 const filter = { kind: 'query', query: { items: [{ types: ['noted'] }] } } as const;
+
+const dueTimeOf = (event: RecordedEvent): number => Date.parse(/"dueAt":"(.+?)"/.exec(textOf(event))?.[1] ?? '');
 
 export async function deliveries(world: World, { users: { staff }, closedAt, everClosed }: Access): Promise<Feature> {
   /** The ids that each open route has delivered. */
@@ -63,6 +66,15 @@ export async function deliveries(world: World, { users: { staff }, closedAt, eve
       const worker = staff.consume('workers', (event) => receive('consumer group', event), { signal: stop.signal });
       inBackground('consumer group', worker.finished);
     },
+    async 'due times'() {
+      await staff.groups.ensure('deadlines', { filter, settings: { dueAt: { data: 'dueAt' } } });
+      const handle = (event: RecordedEvent): void => {
+        if (!(dueTimeOf(event) <= Date.now()))
+          world.violate('continued equals fresh', 'due times', `${event.id} is early`);
+        receive('due times', event);
+      };
+      inBackground('due times', staff.consume('deadlines', handle, { signal: stop.signal }).finished);
+    },
     webhook: () => staff.groups.ensure('hook', { filter, webhook: { url, secret: `whsec_${'abcd'.repeat(8)}` } }),
   };
 
@@ -80,6 +92,16 @@ export async function deliveries(world: World, { users: { staff }, closedAt, eve
     operations: {
       subscribe: opening('subscription'),
       'consume from a group': opening('consumer group'),
+      'consume at due times': opening('due times'),
+      'seek by due times': {
+        weight: 1,
+        async run() {
+          if (!delivered.has('due times')) return null;
+          delivered.get('due times')?.clear();
+          await staff.groups.seek('deadlines', { after: 'start' });
+          return '';
+        },
+      },
       'add a webhook': opening('webhook'),
       // The reasons quote the events, so the search for forgotten markers covers them.
       'park events': {
@@ -115,8 +137,9 @@ export async function deliveries(world: World, { users: { staff }, closedAt, eve
       const streams = WRITABLE.filter((id) => !world.allows('hidden events are skipped for good', everClosed.has(id)));
       const events = (await Promise.all(streams.map((stream) => world.events(stream)))).flat();
       for (const [route, ids] of delivered) {
+        const wanted = route === 'due times' ? events.filter((event) => dueTimeOf(event) > 0) : events;
         const missing = (): string[] =>
-          events.flatMap(({ id, erased, streamId, revision }) =>
+          wanted.flatMap(({ id, erased, streamId, revision }) =>
             erased || ids.has(id) ? [] : `${streamId}@${revision}`,
           );
         await world.expectToCatchUp(route, () => Promise.resolve([{ missing: missing() }, { missing: [] }]));

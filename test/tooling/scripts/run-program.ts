@@ -38,6 +38,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     replay: ['bench/consumer-groups/run-replay.ts', 'listing and replaying 100,000 parked events'],
     undo: ['bench/backup/run-undo.ts', 'bringing 2,000 deleted streams back'],
     groups: ['bench/consumer-groups/run-groups.ts', 'consumer groups'],
+    'due-times': ['bench/consumer-groups/run-due-times.ts', 'a consumer group with millions of due times'],
     webhooks: ['bench/consumer-groups/run-webhooks.ts', 'webhooks against a bare HTTP client'],
     projections: ['bench/projections/run-projections.ts', 'a server projection, compared with the bare sandbox'],
     kurrent: ['bench/kurrent/run-kurrent.ts', 'reads, links, scripts and appends through the KurrentDB API'],

@@ -3,6 +3,11 @@
  * outcome is unknown, at any member. Members may return only errors after which a client can
  * continue.
  */
+import type { Append } from '../../../../src/domain/append.ts';
+import type { ProposedEvent } from '../../../../src/domain/event.ts';
+import { decodeObject } from '../../../../src/lib/text/raw-members.ts';
+import { DUE_AT } from '../consumer-groups/profile.ts';
+import { EPOCH_MICROS } from '../node-process.ts';
 import { RecordingClient } from '../../../support/client/recording-client.ts';
 import type { StoreAccess } from '../../../support/client/recording-client.ts';
 import { LABELS, Workload } from '../../../support/client/workload.ts';
@@ -96,9 +101,21 @@ export class WholeClients {
     };
   }
 
+  /** The times lie from a little in the past to a few seconds ahead. */
+  #withDueTimes(append: Append): Append {
+    const { groupProfile, scheduler } = this.#world;
+    if (groupProfile?.settings.dueAt === undefined) return append;
+    const timed = (event: ProposedEvent): ProposedEvent => {
+      const at = new Date((EPOCH_MICROS + scheduler.now) / 1000 + this.#random.between(-500, 5000));
+      const metadata = Buffer.from(JSON.stringify({ ...decodeObject(event.metadata), [DUE_AT]: at }));
+      return { ...event, metadata };
+    };
+    return { ...append, streams: append.streams.map((part) => ({ ...part, events: part.events.map(timed) })) };
+  }
+
   async #append(client: number, intent: AppendIntent): Promise<Answer | null> {
     const { dataBytesMax, usesFields } = this.#world.profile;
-    const append = appendOf(intent, dataBytesMax, usesFields ? 'labels' : undefined);
+    const append = this.#withDueTimes(appendOf(intent, dataBytesMax, usesFields ? 'labels' : undefined));
     let machine = this.#choose();
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const ask = (target: WholeMachine): Promise<Answer> =>

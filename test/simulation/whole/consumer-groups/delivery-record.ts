@@ -7,8 +7,10 @@
 import type { GroupSettings } from '../../../../src/domain/consumer-group.ts';
 import { isKeyed } from '../../../../src/domain/consumer-group.ts';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
+import { decodeObject } from '../../../../src/lib/text/raw-members.ts';
 import { ensure } from '../../virtual/violation.ts';
 import { isPlain } from '../life/record.ts';
+import { DUE_AT } from './profile.ts';
 
 /** A delivery that its consumer has not settled. */
 export interface HeldDelivery {
@@ -20,6 +22,11 @@ export interface HeldDelivery {
 
 export class DeliveryRecord {
   readonly #isOrdered: boolean;
+  readonly #hasDueTimes: boolean;
+  readonly #latestMicros: () => number;
+  /** The due time of the last first delivery, by stream, and the positions that were delivered. */
+  readonly #lastDue = new Map<string, number>();
+  readonly #seen = new Set<number>();
   /** The next revision that was never delivered, by stream. */
   readonly #next = new Map<string, number>();
   /** Positions of events that a consumer has handled, with the run that knows it. */
@@ -27,7 +34,10 @@ export class DeliveryRecord {
   readonly #held = new Set<HeldDelivery>();
   deliveries = 0;
 
-  constructor(settings: GroupSettings) {
+  /** `latestMicros` returns a time that no clock of a leader has passed. */
+  constructor(settings: GroupSettings, latestMicros: () => number) {
+    this.#hasDueTimes = settings.dueAt !== undefined;
+    this.#latestMicros = latestMicros;
     this.#isOrdered = isKeyed(settings);
   }
 
@@ -51,13 +61,24 @@ export class DeliveryRecord {
       });
     }
     const next = this.#next.get(streamId) ?? 0;
-    if (isPlain(streamId) && this.#isOrdered) {
+    if (this.#hasDueTimes) this.#checkDue(event, what);
+    else if (isPlain(streamId) && this.#isOrdered) {
       ensure(revision <= next, 'first deliveries are in order', () => `${what} was delivered before revision ${next}`);
     }
     this.#next.set(streamId, Math.max(next, revision + 1));
     const held = { event, run, dueAt };
     this.#held.add(held);
     return held;
+  }
+
+  #checkDue({ streamId, position, metadata, createdAt }: RecordedEvent, what: string): void {
+    const dueAt = Math.max(createdAt, 1000 * Date.parse(String(decodeObject(metadata)?.[DUE_AT])));
+    ensure(dueAt <= this.#latestMicros(), 'no event is early', () => `${what} is due at ${dueAt}`);
+    if (this.#seen.has(position) || !this.#isOrdered) return;
+    this.#seen.add(position);
+    const last = this.#lastDue.get(streamId) ?? 0;
+    ensure(last <= dueAt, 'first deliveries are in order', () => `${what} was due ${last - dueAt} µs before the last`);
+    this.#lastDue.set(streamId, dueAt);
   }
 
   /** The consumer has handled the event, and its leader learns of it now. */

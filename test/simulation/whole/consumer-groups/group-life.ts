@@ -24,9 +24,11 @@ export class GroupLife {
 
   constructor(world: WholeWorld, profile: GroupProfile) {
     const random = new SeededRandom(world.seed, 'consumers');
+    // An event falls due by an append, which shows the leader's time unless its clock jumps back.
+    const latestMicros = (): number => (world.profile.hasClockJumps ? Infinity : world.ledger.newestTime);
     this.#world = world;
     this.#profile = profile;
-    this.#record = new DeliveryRecord(profile.settings);
+    this.#record = new DeliveryRecord(profile.settings, latestMicros);
     this.#consumers = Array.from({ length: profile.consumers }, (_, n) => {
       const name = `consumer-${n}`;
       const consumer = new SimulatedConsumer(name, world, profile, random.fork(name), this.#record);

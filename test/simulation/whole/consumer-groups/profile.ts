@@ -5,6 +5,10 @@
 import { DEFAULT_GROUP_SETTINGS } from '../../../../src/domain/consumer-group.ts';
 import type { GroupSettings } from '../../../../src/domain/consumer-group.ts';
 import { SeededRandom } from '../../../support/seeded-random.ts';
+import { FAULT_SEEDS } from '../profile.ts';
+
+/** The key in the metadata under which events have their due time, if the group reads one. */
+export const DUE_AT = 'dueAt';
 
 /** Times in microseconds. */
 export interface GroupProfile {
@@ -32,5 +36,7 @@ export function groupProfileOf(seed: number): GroupProfile | null {
     checkpointMillis: pick(100, 500),
     bufferEvents: pick(2, 10, 1_000),
   };
-  return { settings, consumers: random.between(1, 4), handleMicros: pick(500, 5_000, 30_000) };
+  const profile = { settings, consumers: random.between(1, 4), handleMicros: pick(500, 5_000, 30_000) };
+  if (seed <= FAULT_SEEDS || random.chance(0.6)) return profile;
+  return { ...profile, settings: { ...settings, dueAt: { metadata: DUE_AT } } };
 }

@@ -7,6 +7,7 @@
  * it. Must not know members or clients.
  */
 import { subjectOf } from '../../../../src/domain/removal/stream-metadata.ts';
+import { decodeObject } from '../../../../src/lib/text/raw-members.ts';
 import type { StoredAppend } from '../../../../src/record/stored-append.ts';
 import { eventId } from '../../../support/events.ts';
 import { LifeModel } from '../../../support/store/life-model.ts';
@@ -140,6 +141,10 @@ export class LifeRecord {
     if (stream.startsWith(PREFIX)) {
       return this.modelAt(moment.position).isVisible(stream, revision, this.timeAt(moment));
     }
+    if (stream.startsWith('$graveyar-schedule-') && !isCheckpointStream(stream)) {
+      const truncates = ({ data }: Place): boolean => Number(decodeObject(data)?.['$tb']) > revision;
+      return !this.#some((one) => subjectOf(one.stream) === stream && one.position < moment.position && truncates(one));
+    }
     // Only the newest event of a metadata stream is kept, and only the newest checkpoint.
     if (subjectOf(stream) === null && !isCheckpointStream(stream)) return true;
     return !this.#some((one) => one.stream === stream && one.revision > revision && one.position < moment.position);
@@ -181,7 +186,9 @@ export class LifeRecord {
 
 /** Whether the stream has the checkpoints of a consumer group. */
 function isCheckpointStream(stream: string): boolean {
-  return stream.startsWith('$group-') && !stream.endsWith('-parked');
+  return (
+    (stream.startsWith('$group-') && !stream.endsWith('-parked')) || stream.startsWith('$graveyar-schedule-state-')
+  );
 }
 
 /** The stream of the first event of a step. */

@@ -113,9 +113,11 @@ export class Schedule {
 
   /** Does a bounded part of each kind of work. `isAsked`: somebody will see the next due time. */
   async pass(isAsked: boolean): Promise<ScheduleProgress> {
-    const { storeClock, clock } = this.#parts;
+    const { store, storeClock, clock } = this.#parts;
     const now = await storeClock.now();
     const { newestAt } = storeClock;
+    // Earlier events are written by now, but they may not be applied.
+    await store.awaitLinearizable(this.#signal);
     const isFiled = !this.#runs.isCrowded && (await this.#file());
     const until = isFiled ? now : Math.min(now, this.#filedAt);
     if (isAsked || this.#nextAt <= until) await this.#move(until, isAsked);
@@ -128,7 +130,7 @@ export class Schedule {
       filedEnd: Math.max(this.#filedEnd, this.#filed + 1),
       dueFirst: due.taken,
       dueEnd: due.written,
-      // An append that is under way may be older than `now`, but not than the newest event.
+      // After a clock was set back, an event may be older than `now`, but not than the newest one.
       movedUntil: Math.min(until, newestAt, spanOf(this.#nextAt) * SPAN_MICROS),
       waiting: this.#runs.size + this.#fresh.length,
       nextAt: this.#nextAt,

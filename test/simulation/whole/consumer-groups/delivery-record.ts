@@ -74,7 +74,8 @@ export class DeliveryRecord {
   #checkDue({ streamId, position, metadata, createdAt }: RecordedEvent, what: string): void {
     const dueAt = Math.max(createdAt, 1000 * Date.parse(String(decodeObject(metadata)?.[DUE_AT])));
     ensure(dueAt <= this.#latestMicros(), 'no event is early', () => `${what} is due at ${dueAt}`);
-    if (this.#seen.has(position) || !this.#isOrdered) return;
+    // If a clock jumps back, a new event may be due before one that was delivered.
+    if (this.#seen.has(position) || !this.#isOrdered || this.#latestMicros() === Infinity) return;
     this.#seen.add(position);
     const last = this.#lastDue.get(streamId) ?? 0;
     ensure(last <= dueAt, 'first deliveries are in order', () => `${what} was due ${last - dueAt} µs before the last`);

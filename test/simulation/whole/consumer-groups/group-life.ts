@@ -50,6 +50,8 @@ export class GroupLife {
 
   /** What the end of the run still waits for; null: nothing. */
   get waitingFor(): string | null {
+    // Due times need the feature level of every member, which a lost member may never have told.
+    if (this.#profile.settings.dueAt !== undefined && !this.#isCreated) return null;
     const left = this.#world.ledger.plainPositions.findLast((position) => !this.#record.hasHandled(position));
     return left === undefined ? null : `no consumer has handled position ${left}`;
   }
@@ -61,8 +63,10 @@ export class GroupLife {
     const process = leader?.process ?? null;
     if (leader !== undefined && process !== null) {
       leader.perform(process, () => {
-        const source = { kind: 'all', filter: null, includeSystem: false } as const;
         const { settings } = this.#profile;
+        // Only the events of this type have due times, and the others would be parked.
+        const filter = settings.dueAt === undefined ? null : ({ kind: 'type-prefix', prefix: 'simulated' } as const);
+        const source = { kind: 'all', filter, includeSystem: false } as const;
         const group = { name: GROUP, source, start: { kind: 'beginning' }, settings, id: GROUP_ID } as const;
         process.groups?.create(group, new AbortController().signal).then(
           () => {

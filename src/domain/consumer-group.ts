@@ -308,7 +308,8 @@ export function validateGroupSettings(settings: GroupSettings, field: string): v
   }
   if (settings.dueAt !== undefined) {
     validateDueAt(settings.dueAt, `${field}.due_at`);
-    if (delayMillis > 0) throw invalidArgument(`${field}.delay_millis`, 'cannot be set with due_at', 'its offset');
+    if (delayMillis > 0)
+      throw invalidArgument(`${field}.delay_millis`, 'cannot be set with due times', 'an offset of those');
   }
   const { strategy, tagPrefix, consumersMax, inFlightMax, firstRetryMillis, longestRetryMillis } = settings;
   validateText(tagPrefix, strategy === 'by-tag' ? 1 : 0, limits.tagBytes, () => `${field}.tag_prefix`);

@@ -56,7 +56,7 @@ export async function startTestStore(): Promise<TestStore> {
     advanceTime: (span) =>
       Promise.try(() => {
         const millis = typeof span === 'string' ? parseDuration(span) : span;
-        if (millis === null || !(millis >= 0 && clock.nowMicros() / 1000 + millis < LATEST_MILLIS))
+        if (typeof millis !== 'number' || !(millis >= 0 && clock.nowMicros() / 1000 + millis < LATEST_MILLIS))
           throw invalid(
             'span',
             `is ${span}`,

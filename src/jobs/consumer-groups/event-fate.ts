@@ -62,7 +62,7 @@ const DOUBTS = {
   addedType: 'the consumer group has passed the event, perhaps before its filter gained the type',
   seek: 'a seek has skipped the events near this one that were not settled, and the store does not record which',
   erasedTime: 'the due time was erased, so the event is not delivered, unless that happened before',
-  restart: 'the event was due before the last seek or change of types, and was either settled or skipped',
+  restart: 'the event was due before the time of the last seek, and was either settled or skipped',
   start: 'the consumer group has passed the event, but the release that created it did not record its start',
 };
 
@@ -115,7 +115,7 @@ async function scheduledFate(
   { event, place: sourcePlace }: { readonly event: InspectedEvent; readonly place: number },
   signal: AbortSignal,
 ): Promise<Fate> {
-  const { settings, startsAt = 0, startsAfter, seek, typesAdded } = group.definition;
+  const { settings, startsAt = 0, startsAfter, seek } = group.definition;
   if (sourcePlace <= (startsAfter ?? -1)) return { state: 'before-start' };
   const link = event.position;
   const micros = dueTimeReader(settings.dueAt ?? {})(event)?.micros;
@@ -128,7 +128,7 @@ async function scheduledFate(
   const known = await listedFate(parts, group, { place: place ?? -1, link }, signal);
   if ('state' in known) return known;
   if (micros === undefined) return unknown('erasedTime');
-  if (micros < startsAt) return (seek ?? typesAdded) ? unknown('restart') : { state: 'before-start' };
+  if (micros < startsAt) return seek ? unknown('restart') : { state: 'before-start' };
   const fate = await inferredFate(parts, group, event, known);
   return micros > status.until ? withDueTime(fate, micros) : fate;
 }

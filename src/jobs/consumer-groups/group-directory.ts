@@ -44,9 +44,6 @@ export const GROUPS_MAX = 10_000;
 /** {@link GROUPS_MAX} bounds the memory of definitions up to this size. */
 const SMALL_DEFINITION_BYTES = 6 * 1024;
 
-/** A deletion waits this long for the schedule. */
-const CATCH_UP_MILLIS = 500;
-
 /** What an update sets. The consumer group keeps what is absent. */
 export interface GroupUpdate extends Pick<GroupDefinition, 'webhook'> {
   readonly settings: GroupSettings;
@@ -277,8 +274,6 @@ export class GroupDirectory implements JobInstance {
   async #delete(name: string): Promise<LastCheckpoint | null> {
     let last: LastCheckpoint | null = null;
     const group = this.#groups.get(name);
-    // A schedule that has not made a pass yet could not say where to continue.
-    await group?.scheduler?.status(this.#parts.clock.monotonicMillis() + CATCH_UP_MILLIS, this.signal);
     // The deletion may fail. After it, consumers that connect again get GROUP_NOT_FOUND.
     const reason = groupChanged(`consumer group "${name}" is being deleted`);
     await group?.pause(reason, async () => {

@@ -42,6 +42,8 @@ export interface GroupStatus extends GroupStats, Readonly<Pick<ServedGroup, 'has
   readonly waiting: { readonly first: number; readonly last: number } | null;
   /** With a delay or due times: when the next event is due, in microseconds since the epoch. */
   readonly nextDueAt?: number | null;
+  /** With due times: the stream of the event whose field has that time. */
+  readonly nextStreamId?: string | undefined;
   /** With due times: every event that was due before this time is settled or parked. */
   readonly settledBefore?: number;
 }
@@ -156,8 +158,10 @@ function statusOf(parts: LagParts, { group, facts, unsettled }: Progress, due: D
 }
 
 /** The places of a consumer group with due times mean nothing to users, so they see none. */
-function scheduleFacts({ waiting, movedUntil, missed }: ScheduleStatus['progress'], removed: number, oldest: number) {
+function scheduleFacts(progress: ScheduleStatus['progress'], removed: number, oldest: number) {
+  const { waiting, movedUntil, nextStreamId, missed } = progress;
   return {
+    nextStreamId,
     settledUntil: null,
     checkpointedUntil: undefined,
     waiting: null,

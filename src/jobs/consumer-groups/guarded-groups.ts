@@ -127,8 +127,8 @@ export class GuardedGroups {
     }
   }
 
-  status(name: string, signal: AbortSignal): Promise<GroupStatus> {
-    return this.#groups.status(name, signal, this.#needs('group-consume'));
+  async status(name: string, signal: AbortSignal): Promise<GroupStatus> {
+    return this.#shown(await this.#groups.status(name, signal, this.#needs('group-consume')));
   }
 
   /** Returns the recent lag of a consumer group whose status the caller has got. */
@@ -136,10 +136,16 @@ export class GuardedGroups {
     return this.#groups.history.of(status);
   }
 
-  list(after: string | null, limit: number, signal: AbortSignal, isMeant: GroupTest = () => true): Promise<GroupPage> {
+  async list(
+    after: string | null,
+    limit: number,
+    signal: AbortSignal,
+    isMeant: GroupTest = () => true,
+  ): Promise<GroupPage> {
     const isVisible = async (source: GroupSource, name: string): Promise<boolean> =>
       isMeant(source, name) && this.#may('group-consume', source);
-    return this.#groups.list(after, limit, signal, isVisible);
+    const { groups, more } = await this.#groups.list(after, limit, signal, isVisible);
+    return { groups: await Promise.all(groups.map((status) => this.#shown(status))), more };
   }
 
   async fates(query: FateQuery, signal: AbortSignal): Promise<FatePage> {
@@ -255,6 +261,18 @@ export class GuardedGroups {
   /** Rejects unless the caller may read the stream. */
   async checkStream(streamId: string): Promise<void> {
     await this.#guard?.checkStream(streamId);
+  }
+
+  /** The next due time is a part of an event, so it is shown only to those who may read that. */
+  async #shown(status: GroupStatus): Promise<GroupStatus> {
+    const { nextStreamId, definition } = status;
+    try {
+      if (nextStreamId !== undefined) await this.#guard?.checkEvents(definition.name, () => [nextStreamId]);
+      return status;
+    } catch (error) {
+      if (isStoreError(error) && error.is('PERMISSION_DENIED')) return { ...status, nextDueAt: null };
+      throw error;
+    }
   }
 
   get #guard(): ConsumerGroupGuard | undefined {

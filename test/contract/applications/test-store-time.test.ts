@@ -1,4 +1,5 @@
 // The clock, the idleness and the webhooks of the test store, and due times through the SDK.
+import assert from 'node:assert/strict';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Delivery, GraveyarClient, RecordedEvent, Refusal } from '../../../src/client/index.ts';
 import { startTestStore } from '../../../src/testing/index.ts';
@@ -115,7 +116,7 @@ it('refuses to gain, lose or change the field', async () => {
   const create = (dueAt: object, more = {}) => groups.create(`g${Math.random()}`, { settings: { dueAt, ...more } });
   await expect(create({})).rejects.toThrow('names no field');
   await expect(create({ data: 'a', metadata: 'b' })).rejects.toThrow('names two fields');
-  await expect(create({ data: 'a' }, { delayMillis: 1 })).rejects.toThrow('cannot be set with due_at');
+  await expect(create({ data: 'a' }, { delayMillis: 1 })).rejects.toThrow('cannot be set with due times');
   for (const sign of [1, -1]) {
     await create({ data: 'a'.repeat(256), offsetMillis: sign * 3650 * DAY });
     await expect(create({ data: 'a', offsetMillis: sign * (3650 * DAY + 1) })).rejects.toThrow('in either direction');
@@ -137,6 +138,28 @@ it('schedules the earlier events of a type that its filter gains, and starts by 
   const fresh = consume('new');
   await after('2d');
   expect([got, fresh]).toEqual([['handled', 'ahead'], ['ahead']]);
+});
+
+it('repeats nothing when its filter gains types during a replay', async () => {
+  const { store, client, invoice, consume, after } = await scene();
+  const selecting = (...types: string[]) => ({ filter: { kind: 'search', types }, settings: DUE }) as const;
+  await client.groups.ensure('due', selecting('issued'));
+  for (const [stream, days] of Object.entries({ replayed: 1, parked: 2, handled: 3 }))
+    await client.append(stream, [invoice(days)]);
+  const first = client.consume('due', ({ streamId }) => assert.equal(streamId, 'handled'), {
+    onError: () => ({ action: 'park' }),
+  });
+  await client.append('past', [invoice(2, 'billed')]);
+  for (const type of ['issued', 'billed', 'charged']) await client.append(type, [invoice(40, type)]);
+  await after('30d');
+  await first.stop();
+  await client.groups.replay('due', { stream: 'replayed' });
+  await client.groups.ensure('due', selecting('issued', 'billed'));
+  await client.groups.ensure('due', selecting('issued', 'billed', 'charged'));
+  const got = consume('due');
+  await after('30d');
+  expect(got.toSorted()).toEqual(['billed', 'charged', 'issued', 'replayed']);
+  expect(await client.groups.seek('due', { after: store.now() })).toMatchObject({ skippedMax: 0, parkedKept: 1 });
 });
 
 it('parks an event whose handler asks for a retry beyond the limit, and goes on', async () => {

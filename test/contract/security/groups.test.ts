@@ -41,6 +41,22 @@ function consume(client: GraveyarClient, group: string): { readonly streams: str
 const OWN: Grant = { actions: ['read', 'group-admin'], streams: 'own-*' };
 
 describe('a consumer group', () => {
+  it('shows the next due time only to those who may read its event', async () => {
+    const { admin, user } = await scene();
+    const owner = await user('owner', OWN);
+    const filter = { kind: 'stream-prefix', prefix: 'own-' } as const;
+    await admin.groups.create('due', { filter, settings: { dueAt: { data: 'at' } } });
+    await admin.append('own-1', [{ ...EVENT, data: { at: '2100-01-01T00:00Z' } }]);
+    const seenBy = async ({ groups }: GraveyarClient) =>
+      [await groups.get('due'), ...(await Array.fromAsync(groups.list()))].map((one) =>
+        one.nextDueTime?.getUTCFullYear(),
+      );
+    expect(await seenBy(owner)).toEqual([2100, 2100]);
+    await admin.setStreamMetadata('own-1', { acl: { read: ['admin'] } });
+    expect(await seenBy(owner)).toEqual([undefined, undefined]);
+    expect(await seenBy(admin)).toEqual([2100, 2100]);
+  });
+
   it('can be managed by users who may read all its events', async () => {
     const { admin, user } = await scene();
     const owner = await user('owner', OWN);

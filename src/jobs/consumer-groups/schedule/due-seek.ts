@@ -16,8 +16,9 @@ import type { ServedGroup } from '../served-group.ts';
 import { CheckpointStream } from '../state/checkpoint-stream.ts';
 import { parkedAppends } from '../state/parked-events.ts';
 import type { GroupDefinition, UpdatedGroup } from '../state/records.ts';
-import { dueTimeReader } from './due-time.ts';
+import { dueTimeReader, SPAN_MICROS } from './due-time.ts';
 import type { DueTimeReader } from './due-time.ts';
+import { LinkStream } from './link-stream.ts';
 import { StoredSchedule } from './schedule-state.ts';
 
 /** After this time, the positions that were not examined count as events. */
@@ -60,17 +61,27 @@ export async function planDueSeek(
   };
 }
 
-/** Earlier events of the new types may not be due yet, so the schedule reads all events again. */
+/**
+ * Earlier events of the new types may not be due yet, so the schedule reads the source again. It
+ * takes those that are due after the last event that the consumer group has read.
+ */
 export async function planAddedTypes(
   parts: GroupParts,
-  group: ServedGroup,
+  { definition, scheduler }: ServedGroup,
   update: UpdatedGroup,
   signal: AbortSignal,
 ): Promise<{ readonly update: UpdatedGroup; readonly others: readonly StreamAppend[] }> {
-  const { definition } = group;
-  const startsAt = await continuationTime(parts, group, signal);
-  const { others } = await planRestart(parts, { ...definition, startsAt }, signal);
-  return { update: { ...update, startsAt, typesAdded: { source: definition.source, after: null } }, others };
+  const { name, source, startsAfter = null, typesAdded } = definition;
+  const { checkpoint } = await CheckpointStream.open(parts, definition, signal);
+  const [unread] = await new LinkStream(parts.pipeline, name, 'due').read((checkpoint.after ?? -1) + 1, signal);
+  const { progress } = await defined(scheduler, 'a scheduler').status(0, signal);
+  const dueFrom = Math.min(progress.movedUntil, (unread?.span ?? Infinity) * SPAN_MICROS);
+  const filter = defined(source.kind === 'all' ? source.filter : null, 'the filter that gains types');
+  const schedule = await StoredSchedule.open(parts, name, signal);
+  return {
+    update: { ...update, typesAdded: { source: typesAdded?.source ?? source, after: parts.store.appliedEnd } },
+    others: [schedule.refileAfter(startsAfter, filter, dueFrom)],
+  };
 }
 
 /**

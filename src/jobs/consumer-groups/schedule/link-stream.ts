@@ -16,8 +16,9 @@ export interface Link {
   readonly span: number;
   /** The position of the event in the store. */
   readonly position: number;
-  /** The exact due time, which is kept only in memory. It is null if the event is gone. */
+  /** The exact due time and the stream are only in memory. The time is null if the event is gone. */
   dueAt?: number | null | undefined;
+  streamId?: string;
 }
 
 /** Consecutive links, and the number of the first. */

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import type { StreamAppend } from '../../../domain/append.ts';
 import { groupNotFound } from '../../../domain/errors.ts';
+import type { Filter } from '../../../domain/query/filter.ts';
 import { decodeObject } from '../../../lib/text/raw-members.ts';
 import { lastEvent } from '../../../pipeline/read/stream-reads.ts';
 import { FencedCheckpoint } from '../../fenced-checkpoint.ts';
@@ -21,12 +22,16 @@ const RUN = LINK_COUNTS.extend({
   /** The slot of the run into which this one is being merged. */
   into: count.nullable(),
 });
+/** Up to the place `filed`, only events count that the old filter missed, and are due from a time. */
+const GAIN = z.object({ filed: z.int(), filter: z.custom<Filter>(), dueFrom: z.number() });
 const STATE = z.object({
   /** The events of the source up to this place have their links. -1: none has. */
   filed: z.int(),
   /** The links that have fallen due. The number of a link is its place for the dispatcher. */
   due: LINK_COUNTS,
   runs: z.array(RUN),
+  /** The source is being filed again, because its filter has gained types. */
+  gains: z.array(GAIN),
   missed: z.object({ end: count, certain: count, possible: count, unnamed: count }),
 });
 const TYPE = '$schedule';
@@ -37,7 +42,13 @@ export type ScheduleState = z.output<typeof STATE>;
 /** Returns the appends that create the schedule of a consumer group which begins after a place. */
 export function newSchedule(group: string, after: number | null, missed: MissedCounts): StreamAppend[] {
   const streamId = scheduleStream(group, 'state');
-  const state: ScheduleState = { filed: after ?? -1, due: { written: 0, taken: 0, kept: 0 }, runs: [], missed };
+  const state: ScheduleState = {
+    filed: after ?? -1,
+    due: { written: 0, taken: 0, kept: 0 },
+    runs: [],
+    gains: [],
+    missed,
+  };
   return [{ streamId, events: [jsonEvent(TYPE, state)], expectedVersion: { kind: 'no-stream' } }, keepNewest(streamId)];
 }
 
@@ -75,8 +86,16 @@ export class StoredSchedule {
       filed: after ?? -1,
       due: { ...due, taken: due.written },
       runs: runs.map((run) => ({ ...run, taken: run.written, into: null })),
+      gains: [],
       missed,
     };
+    return this.#fenced.part(jsonEvent(TYPE, state));
+  }
+
+  /** Returns the append that keeps all links, and files what `filter` has missed after a place. */
+  refileAfter(after: number | null, filter: Filter, dueFrom: number): StreamAppend {
+    const { filed, gains } = this.state;
+    const state: ScheduleState = { ...this.state, filed: after ?? -1, gains: [...gains, { filed, filter, dueFrom }] };
     return this.#fenced.part(jsonEvent(TYPE, state));
   }
 

@@ -7,6 +7,9 @@
  * rejection, the object is ahead of the store, and must be discarded.
  */
 import type { StreamAppend } from '../../../domain/append.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { compileFilter, matchesFilter } from '../../../domain/query/compiled-filter.ts';
+import type { CompiledFilter } from '../../../domain/query/compiled-filter.ts';
 import { defined } from '../../../lib/assert.ts';
 import { messageEvent } from '../../../record/wire-events.ts';
 import { MissedEvents } from '../delay/missed-events.ts';
@@ -36,6 +39,8 @@ export interface ScheduleProgress {
   /** How many links are not moved, and when the first is due. */
   readonly waiting: number;
   readonly nextAt: number;
+  /** The stream of the event from which that time comes. */
+  readonly nextStreamId?: string | undefined;
   readonly missed?: MissedCounts;
   /** With either of these, the next pass has work even if nothing is appended or falls due. */
   readonly isBehind?: boolean;
@@ -50,7 +55,7 @@ export const TIDY_MILLIS = 15_000;
 const UNSAVED_PLACES = 10_000;
 /** A pass reads this many times ahead, which is enough for a few thousand events a second. */
 const AHEAD_LINKS = 256;
-const LINK_BYTES = 64;
+const LINK_BYTES = 160;
 
 const timeOf = (link: Link): number => link.dueAt ?? 0;
 
@@ -62,6 +67,7 @@ export class Schedule {
   readonly #dueTimeOf: DueTimeReader;
   readonly #source: EventSource;
   readonly #missed: MissedEvents;
+  readonly #gains: readonly (Record<'filed' | 'dueFrom', number> & { readonly filter: CompiledFilter })[];
   readonly #runs: Runs;
   readonly #due: LinkStream;
   /** The links that are in no run yet. */
@@ -72,11 +78,12 @@ export class Schedule {
   #filedAt = 0;
   /** No link is due before this time. */
   #nextAt = 0;
+  #nextStreamId: string | undefined;
   #hasMissed = false;
   #tidyAt: number;
 
   constructor(parts: GroupParts, definition: GroupDefinition, stored: StoredSchedule, signal: AbortSignal) {
-    const { filed, runs, missed } = stored.state;
+    const { filed, runs, gains, missed } = stored.state;
     this.#parts = parts;
     this.#definition = definition;
     this.#stored = stored;
@@ -85,6 +92,7 @@ export class Schedule {
     this.#source = new EventSource(parts, definition, STEP_LINKS);
     const checkpoint = { ...checkpointAt(filed), missed };
     this.#missed = new MissedEvents(parts, { ...definition, startsAt: 0 }, checkpoint, () => (this.#hasMissed = true));
+    this.#gains = gains.map((gain) => ({ ...gain, filter: compileFilter(gain.filter) }));
     this.#runs = new Runs(parts.pipeline, definition.name, runs, signal);
     this.#due = new LinkStream(parts.pipeline, definition.name, 'due');
     this.#filed = filed;
@@ -134,6 +142,7 @@ export class Schedule {
       movedUntil: Math.min(until, newestAt, spanOf(this.#nextAt) * SPAN_MICROS),
       waiting: this.#runs.size + this.#fresh.length,
       nextAt: this.#nextAt,
+      nextStreamId: this.#nextStreamId,
       missed: this.#missed.counts,
       isBehind: !isFiled || this.#nextAt <= until,
       isMerging: merged !== null,
@@ -162,9 +171,9 @@ export class Schedule {
         const dueAt = this.#dueTimeOf(event)?.micros;
         this.#filedAt = createdAt;
         if (dueAt === undefined && place >= counted) this.#missed.add(1);
-        if (dueAt === undefined || dueAt < startsAt) continue;
-        this.#fresh.push({ span: spanOf(dueAt), position: event.position, dueAt });
-        this.#nextAt = Math.min(this.#nextAt, dueAt);
+        if (dueAt === undefined || dueAt < startsAt || !this.#isNew(place, event, dueAt)) continue;
+        this.#fresh.push({ span: spanOf(dueAt), position: event.position, dueAt, streamId: event.streamId });
+        if (dueAt < this.#nextAt) [this.#nextAt, this.#nextStreamId] = [dueAt, event.streamId];
       }
       this.#filed = step.examined ?? this.#filed;
       if (step.isLive === true) {
@@ -174,6 +183,13 @@ export class Schedule {
       if (this.#fresh.length >= STEP_LINKS || clock.monotonicMillis() >= late) break;
     }
     return false;
+  }
+
+  /** Whether an event needs a link, although the source may be read for the second time. */
+  #isNew(place: number, event: RecordedEvent, dueAt: number): boolean {
+    const gains = this.#gains.filter(({ filed }) => place <= filed);
+    if (gains.length === 0) return true;
+    return gains.some(({ dueFrom }) => dueAt >= dueFrom) && !gains.some(({ filter }) => matchesFilter(filter, event));
   }
 
   /** Moves the first links that are due by this time, and drops those whose events are gone. */
@@ -193,6 +209,7 @@ export class Schedule {
     const later = kept.slice(due.length);
     // After the last link of a span, only another look finds the next time.
     this.#nextAt = later[0]?.dueAt ?? (links.length === 0 ? Infinity : (due.at(-1)?.dueAt ?? until));
+    this.#nextStreamId = later[0]?.streamId;
     if (later.length === links.length) return;
     stored.take();
     this.#fresh = [...later, ...this.#fresh.filter(({ span }) => span > lastSpan)];
@@ -219,13 +236,15 @@ export class Schedule {
   }
 
   async #readTimes(links: readonly Link[]): Promise<void> {
-    const times = new Map<number, number | undefined>();
-    const positions = links.map(({ position }) => position);
-    for await (const events of linkedEvents(this.#parts.pipeline, positions, this.#signal)) {
-      for (const { append, ordinal } of events)
-        times.set(append.firstPosition + ordinal, this.#dueTimeOf(append.event(ordinal))?.micros);
+    const byPosition = new Map(links.map((link) => [link.position, link]));
+    for (const link of links) link.dueAt = null;
+    for await (const events of linkedEvents(this.#parts.pipeline, [...byPosition.keys()], this.#signal)) {
+      for (const { append, ordinal } of events) {
+        const link = defined(byPosition.get(append.firstPosition + ordinal), 'the link of an event');
+        link.dueAt = this.#dueTimeOf(append.event(ordinal))?.micros ?? null;
+        link.streamId = append.streamId;
+      }
     }
-    for (const link of links) link.dueAt = times.get(link.position) ?? null;
   }
 
   async #tidy(): Promise<void> {
@@ -239,7 +258,9 @@ export class Schedule {
 
   /** Writes all links that are only in memory, together with `others`. */
   #write(others: readonly StreamAppend[]): Promise<void> {
-    Object.assign(this.#stored.state, { filed: this.#filed, missed: this.#missed.counts });
+    const { state } = this.#stored;
+    const gains = state.gains.filter(({ filed }) => filed > this.#filed);
+    Object.assign(state, { filed: this.#filed, gains, missed: this.#missed.counts });
     this.#hasMissed = false;
     return this.#store([...others, ...this.#runs.add(this.#fresh.splice(0))]);
   }

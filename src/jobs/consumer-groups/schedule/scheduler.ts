@@ -27,6 +27,7 @@ export interface ScheduleStatus extends DueRange {
 
 /** Events that fall due or are appended within this time share a pass. */
 const PASS_MILLIS = 100;
+const PASS_MILLIS_MAX = 400;
 const RETRY_MILLIS = 1_000;
 /** A stop lets a pass end for this long, because an aborted write may still take effect later. */
 const STOP_MILLIS = 1_000;
@@ -65,6 +66,8 @@ export class Scheduler {
   async stop(): Promise<void> {
     if (this.#running === null) return;
     const { done, aborter } = this.#running;
+    // The change that follows is planned by the last progress.
+    await this.#catchUp(this.#parts.clock.monotonicMillis() + STOP_MILLIS);
     this.#isStopping = true;
     this.#wake();
     const cancel = this.#parts.clock.setTimer(STOP_MILLIS, () => aborter.abort());
@@ -76,15 +79,10 @@ export class Scheduler {
 
   /** Lets the schedule catch up with the present, but not beyond `late` on the monotonic clock. */
   async status(late: number, signal: AbortSignal): Promise<ScheduleStatus> {
-    const { store, storeClock, pipeline, clock } = this.#parts;
+    const { store, storeClock, pipeline } = this.#parts;
     await store.awaitLinearizable(signal);
     const [end, until] = [this.#isFiled ? 0 : store.appliedEnd, await storeClock.now()];
-    while (this.#running !== null && this.#problem === null && clock.monotonicMillis() < late) {
-      const { promise } = (this.#asked ??= Promise.withResolvers());
-      this.#wake();
-      await waitAtMost(clock, late - clock.monotonicMillis(), promise);
-      if (this.#progress.isBehind === false) break;
-    }
+    await this.#catchUp(late);
     const progress = this.#progress;
     const { filedEnd, dueEnd, waiting, nextAt, movedUntil } = progress;
     const count = Math.max(0, end - filedEnd) + (nextAt <= until ? waiting : 0);
@@ -97,6 +95,21 @@ export class Scheduler {
       unmoved: count === 0 ? NO_EVENTS : { ...NO_EVENTS, count, oldest: movedUntil || Infinity, isExact: false },
       problem: this.#problem,
     };
+  }
+
+  async #catchUp(late: number): Promise<void> {
+    const { clock } = this.#parts;
+    while (
+      this.#running !== null &&
+      this.#problem === null &&
+      !this.#signal.aborted &&
+      clock.monotonicMillis() < late
+    ) {
+      const { promise } = (this.#asked ??= Promise.withResolvers());
+      this.#wake();
+      await waitAtMost(clock, late - clock.monotonicMillis(), promise);
+      if (this.#progress.isBehind === false) return;
+    }
   }
 
   /** Never rejects. */
@@ -139,7 +152,9 @@ export class Scheduler {
     if (isBehind || isMerging || this.#isWanted) return nextTurn();
     const woken = new Promise<void>((resolve) => (this.#wake = resolve));
     const { tidyAt } = schedule;
-    const pause = began + PASS_MILLIS - clock.monotonicMillis();
+    // If passes are slow, the server is busy, and many schedules must leave it time for other work.
+    const took = clock.monotonicMillis() - began;
+    const pause = Math.min(Math.max(PASS_MILLIS, 3 * took), PASS_MILLIS_MAX) - took;
     if (pause > 0) await waitAtMost(clock, pause, woken);
     const ended = new AbortController();
     await withAnySignal([signal, ended.signal], (over) =>

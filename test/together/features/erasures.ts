@@ -52,8 +52,10 @@ export function erasures(world: World): Feature {
           if (event === undefined) return null;
           const earlier = world.places.get(event.id)?.map(({ revision }) => revision) ?? [];
           world.allows('an erasure names each copy', earlier.length > 0);
+          // The event may expire meanwhile, and then no check can see its field.
+          const fields = { optional: MARKER.fields };
           await eraseTwice((options) =>
-            admin.eraseEvents(stream, [...earlier, event.revision], { ...options, ...MARKER }),
+            admin.eraseEvents(stream, [...earlier, event.revision], { ...options, fields }),
           );
           forget(stream, (marker) => textOf(event).includes(marker));
           const left = (await world.events(stream)).find(({ id }) => id === event.id);

@@ -118,9 +118,10 @@ export function projections(world: World): Feature {
   }
 
   async function checkState(name: string, sources: readonly string[], all: Seen): Promise<void> {
+    // A state keeps an erased field too, until the advice of the erasure is followed.
     const events = (await Promise.all(sources.map((stream) => world.events(stream))))
       .flat()
-      .filter(({ erased }) => !erased)
+      .filter(({ erased, erasedFields }) => !erased && erasedFields === undefined)
       .sort((one, other) => one.position - other.position);
     const isRemoved = (id: string): boolean => !events.some((event) => event.id === id);
     const seen = all.filter(([id]) => !world.allows('a projection keeps what removed events gave it', isRemoved(id)));

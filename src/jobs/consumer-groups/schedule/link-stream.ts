@@ -16,7 +16,7 @@ export interface Link {
   readonly span: number;
   /** The position of the event in the store. */
   readonly position: number;
-  /** The exact due time and the stream are only in memory. The time is null if the event is gone. */
+  /** The exact time and the stream are only in memory. The time is null if the event is gone. */
   dueAt?: number | null | undefined;
   streamId?: string;
 }

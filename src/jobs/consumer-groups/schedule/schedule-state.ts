@@ -22,7 +22,7 @@ const RUN = LINK_COUNTS.extend({
   /** The slot of the run into which this one is being merged. */
   into: count.nullable(),
 });
-/** Up to the place `filed`, only events count that the old filter missed, and are due from a time. */
+/** Up to the place `filed`, an event counts if `filter` missed it, and it is due from `dueFrom`. */
 const GAIN = z.object({ filed: z.int(), filter: z.custom<Filter>(), dueFrom: z.number() });
 const STATE = z.object({
   /** The events of the source up to this place have their links. -1: none has. */

@@ -29,6 +29,8 @@ import type { StoredSchedule } from './schedule-state.ts';
 
 /** What a pass has reached. Times are in microseconds since the epoch. */
 export interface ScheduleProgress {
+  /** The time up to which the pass has looked for events that are due. */
+  readonly until: number;
   /** The events below this position are filed. */
   readonly filedEnd: number;
   /** The links that are due and may still be needed lie from `dueFirst` to below `dueEnd`. */
@@ -135,6 +137,7 @@ export class Schedule {
     if (merged !== null) await this.#store([merged]);
     const { due } = this.#stored.state;
     return {
+      until,
       filedEnd: Math.max(this.#filedEnd, this.#filed + 1),
       dueFirst: due.taken,
       dueEnd: due.written,

@@ -32,7 +32,15 @@ const RETRY_MILLIS = 1_000;
 /** A stop lets a pass end for this long, because an aborted write may still take effect later. */
 const STOP_MILLIS = 1_000;
 const WAIT_ENDED = new Error('the next pass begins');
-const NO_PROGRESS: ScheduleProgress = { filedEnd: 0, dueFirst: 0, dueEnd: 0, movedUntil: 0, waiting: 0, nextAt: 0 };
+const NO_PROGRESS: ScheduleProgress = {
+  until: 0,
+  filedEnd: 0,
+  dueFirst: 0,
+  dueEnd: 0,
+  movedUntil: 0,
+  waiting: 0,
+  nextAt: 0,
+};
 
 export class Scheduler {
   readonly #parts: GroupParts;
@@ -152,9 +160,10 @@ export class Scheduler {
     if (isBehind || isMerging || this.#isWanted) return nextTurn();
     const woken = new Promise<void>((resolve) => (this.#wake = resolve));
     const { tidyAt } = schedule;
-    // If passes are slow, the server is busy, and many schedules must leave it time for other work.
+    // Slow passes mean a busy server, so they leave time for other work, unless an event falls due.
     const took = clock.monotonicMillis() - began;
-    const pause = Math.min(Math.max(PASS_MILLIS, 3 * took), PASS_MILLIS_MAX) - took;
+    const rest = Math.min(2 * took, PASS_MILLIS_MAX - took, (nextAt - this.#progress.until) / 1000 - took);
+    const pause = Math.max(PASS_MILLIS - took, rest);
     if (pause > 0) await waitAtMost(clock, pause, woken);
     const ended = new AbortController();
     await withAnySignal([signal, ended.signal], (over) =>

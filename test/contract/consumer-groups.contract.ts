@@ -120,13 +120,15 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       await client.append('gone', [timed(3_000_000)]);
       await client.deleteStream('gone');
       await client.append('a', [timed(3_600_000), timed(900), timed(600), timed(-5000), { type: 'untimed' }]);
-      workerOfTest(client.consume('g', note));
+      const worker = client.consume('g', note);
+      workerOfTest(worker);
       await subject.changeLeader();
       const settled = { waitingEvents: 1, lagEvents: 0, parked: 1, removedEvents: 1 };
       await expect.poll(() => client.groups.get('g'), { timeout: 30_000 }).toMatchObject(settled);
       expect([early, [...revisions].toSorted((a, b) => a - b)]).toEqual([[], [1, 2, 3]]);
       expect(await client.groups.seek('g', { after: 'start' })).toMatchObject({ repeatedMax: 4, parkedAgain: 1 });
       await expect.poll(() => client.groups.get('g'), { timeout: 30_000 }).toMatchObject(settled);
+      await worker.stop();
       await client.groups.delete('g');
     });
 

@@ -103,7 +103,13 @@ describe('a member whose release is too old', () => {
     await cluster.append(3, 's', ['c']);
     const { members } = (await cluster.leader(['c'])).node.admin.status();
     expect(members.find(({ name }) => name === 'c')).toMatchObject({
-      cannotRun: [expect.any(String), 'complete erasures'],
+      cannotRun: [
+        expect.any(String),
+        'complete erasures',
+        'erasures of fields',
+        expect.stringContaining('versions of projections'),
+        'consumer groups with due times',
+      ],
     });
     expect(cluster.member('c').node.store.appliedEnd).toBeLessThanOrEqual(1);
     await update('c');

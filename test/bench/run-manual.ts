@@ -7,7 +7,11 @@ import { execFileSync } from 'node:child_process';
 /** The arguments of `npm run`, by the heading of the table that they measure. */
 const PARTS: Readonly<Record<string, readonly string[]>> = {
   appends: ['bench peers --of appends --warm-up 8 --rounds 3'],
-  loads: ['bench peers --of loads --warm-up 0.5 --seconds 1.2', 'bench peers --of disk --seconds 3'],
+  loads: [
+    'bench peers --of loads --warm-up 0.5 --seconds 1.2',
+    'bench peers --of first --warm-up 0.5 --seconds 0.8',
+    'bench peers --of disk --seconds 3',
+  ],
   latency: ['bench volume'],
   failover: ['bench failover --rounds 20', 'bench recovery'],
   restarts: ['build', 'bench start', 'bench restarts'],

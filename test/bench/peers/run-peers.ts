@@ -4,7 +4,7 @@
  * Prints the median round of each comparison, and the median of each percentile over all rounds. A
  * ratio above 1 means that we are better.
  *
- * npm run bench -- peers [--of appends|loads|disk|latency] [--only TEXT]… [--seconds 2]
+ * npm run bench -- peers [--of appends|loads|first|disk|latency] [--only TEXT]… [--seconds 2]
  *   [--rounds 5] [--steady-seconds 12] [--warm-up 10] [--streams 24000] [--json]
  */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -52,7 +52,7 @@ const QUIET_SHARE = 0.15;
 /** The longest wait for that. */
 const QUIET_WAIT_MILLIS = 10_000;
 
-/** The stores of `disk` are so large that they are only filled on request. */
+/** The stores of `disk` are large, and `first` needs short turns, so both run only on request. */
 const kinds = values.of === undefined ? ['appends', 'loads', 'latency'] : [values.of];
 const comparisons = Object.entries(COMPARISONS)
   .flatMap(([of, list]) => (kinds.includes(of) ? list : []))
@@ -62,7 +62,7 @@ if (
   !(timing.millis > 0 && steadyMillis > 0 && rounds >= 1 && warmUpMillis > 0 && size.streams >= 1_000)
 ) {
   console.error(
-    'usage: [--of appends|loads|disk|latency] [--only TEXT]… [--seconds N] [--rounds N] [--steady-seconds N] [--warm-up N] [--streams N] [--json]',
+    'usage: [--of appends|loads|first|disk|latency] [--only TEXT]… [--seconds N] [--rounds N] [--steady-seconds N] [--warm-up N] [--streams N] [--json]',
   );
   process.exit(2);
 }

@@ -6,7 +6,7 @@ import { startMembers } from '../three-members.ts';
 import { startEtcd } from './etcd.ts';
 import { goSdk, ourSdk, ourSdkEach, wire } from './clients.ts';
 import * as beyond from './loading/beyond-memory.ts';
-import { SHAPES, WARM_SHARE } from './loading/data.ts';
+import { anyGrownOrder, eachOrderOnce, SHAPES, WARM_SHARE } from './loading/data.ts';
 import type { ShopRead } from './loading/data.ts';
 import * as ours from './loading/our-loads.ts';
 import { startOne } from './loading/our-stores.ts';
@@ -27,6 +27,7 @@ export const SYSTEMS = {
   postgres: startEventTable,
   'filled one': (directory) => startOne(directory, 'warm'),
   'no cache': (directory) => startOne(directory, 'cold'),
+  'no bundles': (directory) => startOne(directory, 'new'),
   'filled postgres': theirs.startFilledPostgres,
   'limited one': beyond.startOurs,
   'limited postgres': beyond.startTheirs,
@@ -124,9 +125,10 @@ function reads(
 function pairsOf([name, shape]: [string, (share: number) => ShopRead]): Comparison[] {
   // Sixteen reads of thousands of events would outlast a measurement.
   const inFlights = name === 'a rare type' ? [1] : [1, 16];
+  const cold = name.startsWith('a stream') ? inFlights : inFlights.slice(-1);
   return [
     ...reads(`${name}, warm`, ['filled one', 'filled postgres'], () => shape(WARM_SHARE), inFlights),
-    ...reads(`${name}, cold`, ['no cache', 'filled postgres'], () => shape(1), inFlights.slice(-1)),
+    ...reads(`${name}, cold`, ['no cache', 'filled postgres'], () => shape(1), cold),
   ];
 }
 
@@ -137,8 +139,20 @@ const FROM_DISK = reads(
   [1, 16],
 );
 
+const FIRST_LOADS = [
+  pair(
+    'a stream of 30, first load',
+    casesOf('no bundles', ours.load(eachOrderOnce()))(16),
+    casesOf(
+      'filled postgres',
+      theirs.select(() => SHAPES['a stream of 30'](1)),
+    )(16),
+  ),
+];
+
 const LOADS: readonly Comparison[] = [
   ...Object.entries(SHAPES).flatMap(pairsOf),
+  ...reads('a growing stream of 32, cold', ['no cache', 'filled postgres'], anyGrownOrder, [16]),
   ...[1, 16].map((inFlight) => pair('load, then append', command(inFlight), selectAndInsert(inFlight))),
   pair('command with kept state', keptState(16), selectAndInsert(16)),
   pair('plain ReadStream', casesOf('filled one', ours.readStream)(16), select(16)),
@@ -163,4 +177,4 @@ const LATENCY: readonly Comparison[] = [
 ];
 
 /** By what they measure. */
-export const COMPARISONS = { appends: APPENDS, loads: LOADS, disk: FROM_DISK, latency: LATENCY };
+export const COMPARISONS = { appends: APPENDS, loads: LOADS, first: FIRST_LOADS, disk: FROM_DISK, latency: LATENCY };

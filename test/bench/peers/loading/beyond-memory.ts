@@ -11,21 +11,28 @@ import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { startPostgres } from '../../../support/processes/postgres.ts';
 import { startServerProcess } from '../../../support/processes/server-process.ts';
 import { SERVER_MEMORY_MIB } from '../../server-memory.ts';
-import { keepFilled, ORDER_EVENTS } from './data.ts';
+import { keepFilled, ORDER_EVENTS, shopEvent } from './data.ts';
 import type { ShopRead } from './data.ts';
-import { fillOurs } from './our-stores.ts';
+import { bundleAll, fillOurs } from './our-stores.ts';
 import { fillPostgres } from './their-loads.ts';
 
 /** Large events fill a store in minutes. Two of this size fill a page of PostgreSQL. */
 const DATA_BYTES = 3_900;
 const STREAMS = Math.ceil((10 * SERVER_MEMORY_MIB * MiB) / DATA_BYTES / ORDER_EVENTS);
-/** All events can have the same data, because neither store compresses it. */
-const DATA = JSON.stringify('x'.repeat(DATA_BYTES - 2));
 
-/** Plain storage saves PostgreSQL a lookup for each event. The settings follow its usual advice. */
+/** Returns a list of the shop's events. Each is new, so that it compresses no better than they do. */
+function largeData(): string {
+  const list = JSON.stringify(Array.from({ length: DATA_BYTES / 260 }, () => shopEvent('', 0, '').data));
+  return list.padEnd(DATA_BYTES);
+}
+
+/**
+ * Plain storage saves PostgreSQL a lookup for each event. It compresses nothing, so its events can
+ * have the same data. The settings follow its usual advice.
+ */
 const STATEMENTS = [
   'alter table events alter data set storage plain',
-  `insert into events (stream, revision, type, data) select 'order-' || n % ${STREAMS}, n / ${STREAMS}, 'noted', '${DATA}'
+  `insert into events (stream, revision, type, data) select 'order-' || n % ${STREAMS}, n / ${STREAMS}, 'noted', '${largeData()}'
     from generate_series(0, ${STREAMS * ORDER_EVENTS - 1}) n`,
   `alter system set shared_buffers = '${SERVER_MEMORY_MIB / 4}MB'`,
   `alter system set effective_cache_size = '${(3 * SERVER_MEMORY_MIB) / 4}MB'`,
@@ -37,14 +44,14 @@ export const anyStream = (): ShopRead => ({ stream: `order-${randomInt(STREAMS)}
 
 /** Rejects if this process may not create a cgroup. */
 export function startOurs(): Promise<RunningPeer> {
-  const event = { type: 'noted', data: Buffer.from(DATA) };
   const fill = fillOurs(async (session) => {
     for (let n = 0; n < STREAMS * ORDER_EVENTS; n++) {
       await session.ready();
-      void session.append(`order-${n % STREAMS}`, [{ ...event }]);
+      void session.append(`order-${n % STREAMS}`, [{ type: 'noted', data: Buffer.from(largeData()) }]);
     }
   });
-  return startLimited('graveyar', fill, async (directory, wrapper) => {
+  const fillAndBundle = (directory: string): Promise<void> => fill(directory).then(() => bundleAll(directory));
+  return startLimited('graveyar', fillAndBundle, async (directory, wrapper) => {
     const server = await startServerProcess({ dataDirectory: join(directory, 'data'), wrapper });
     return { address: server.address, version: 'graveyar', end: () => server.stop().then(() => undefined) };
   });

@@ -33,10 +33,10 @@ export const tagsOf = (order: number): string[] => [`tenant:${order % TENANTS}`,
 
 /** Warm reads choose among this share of the streams, which the default cache can hold. */
 export const WARM_SHARE = 1 / 20;
-/** Commands lengthen their streams, so they have every fifth order, and reads have the others. */
+/** Of five orders, commands lengthen the first, the last has {@link lateEvents}, and reads have the others. */
 export const anyOrderOfCommands = (): number => 5 * randomInt(Math.floor(size.streams / 5));
 export const anyOrder = (share: number): number =>
-  5 * randomInt(Math.floor((share * size.streams) / 5)) + randomInt(1, 5);
+  5 * randomInt(Math.floor((share * size.streams) / 5)) + randomInt(1, 4);
 const anyAccount = (share: number): string => `account-${randomInt(Math.ceil(share * accountCount()))}`;
 
 /** Returns an event with about 250 bytes of JSON. */
@@ -64,6 +64,24 @@ export function* shopEvents(): Generator<readonly ShopEvent[]> {
       yield list;
     }
   }
+}
+
+/** Returns two more events for every fifth order. They come after our store has bundled its streams. */
+export function lateEvents(): ShopEvent[] {
+  const orders = Array.from({ length: Math.floor(size.streams / 5) }, (_, n) => 5 * n + 4);
+  return [0, 1].flatMap((n) => orders.map((order) => shopEvent(`order-${order}`, ORDER_EVENTS + n, 'noted')));
+}
+
+/** Chooses among the orders with {@link lateEvents}. */
+export const anyGrownOrder = (): ShopRead => ({ stream: `order-${anyOrderOfCommands() + 4}`, count: ORDER_EVENTS + 2 });
+
+/** Returns a function that chooses each order once. Neighbours share their pages, so it leaps. */
+export function eachOrderOnce(): () => ShopRead {
+  let chosen = 0;
+  return () => {
+    if (chosen === size.streams) throw new Error('all orders were loaded: raise --streams, or lower --seconds');
+    return { stream: `order-${(7919 * chosen++) % size.streams}`, count: ORDER_EVENTS };
+  };
 }
 
 /** What a read selects, and how many events it must find. */

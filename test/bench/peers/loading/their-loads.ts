@@ -7,7 +7,16 @@ import { repeatCall } from '../clients.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { poolOf, startPostgres } from '../../../support/processes/postgres.ts';
 import { SERVER_MEMORY_MIB } from '../../server-memory.ts';
-import { anyOrderOfCommands, checked, copyFilled, ORDER_EVENTS, shopEvent, shopEvents, tagsOf } from './data.ts';
+import {
+  anyOrderOfCommands,
+  checked,
+  copyFilled,
+  lateEvents,
+  ORDER_EVENTS,
+  shopEvent,
+  shopEvents,
+  tagsOf,
+} from './data.ts';
 import type { ShopRead } from './data.ts';
 
 const TABLE = `create table events (position bigserial primary key, stream text, revision bigint,
@@ -57,7 +66,10 @@ const fillShop = fillPostgres(async (pool) => {
 
 export async function startFilledPostgres(directory: string): Promise<RunningPeer> {
   await copyFilled('postgres', directory, fillShop);
-  return startPostgres(directory);
+  const server = await startPostgres(directory);
+  const pool = poolOf(server.address, 1);
+  await pool.query(FILL, [JSON.stringify(lateEvents())]).finally(() => pool.end());
+  return server;
 }
 
 /** Prepared statements, on as many connections as there are calls in flight. */

@@ -80,6 +80,8 @@ export interface OpenReplicatedStoreOptions {
   readonly segmentBytes?: number;
   /** Memory for the filters of the event id index, in bytes. Default: as in the event state. */
   readonly idFilterBytes?: number;
+  /** Memory for bundles, in bytes. Default: 0, with which the member keeps none. */
+  readonly bundleMemoryBytes?: number;
   /**
    * Whether the member gives up its data by itself when it is quarantined, and joins again.
    * Default: false.

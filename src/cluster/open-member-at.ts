@@ -64,6 +64,7 @@ export async function openMemberAt(
         clock,
         logger,
         idFilterBytes: options.idFilterBytes,
+        bundleMemoryBytes: options.bundleMemoryBytes ?? 0,
         hasTransport: transport !== null,
         fatalError: options.fatalError ?? null,
       },

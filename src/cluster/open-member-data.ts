@@ -11,12 +11,14 @@ import type { Clock } from '../lib/clock.ts';
 import type { MemberInfo } from '../ports/cluster-admin.ts';
 import type { QuarantineReason } from '../ports/member-health.ts';
 import { findingOf, isDamage } from '../record/corruption.ts';
+import { BUNDLE_DIRECTORY } from '../storage/files/directory/create-directory.ts';
 import { textFile } from '../storage/files/directory/text-file.ts';
 import { EventState } from '../storage/state/event-state.ts';
 import type { KeyValue } from '../storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../storage/key-value/memory-key-value.ts';
 import { MemoryFileSystem } from '../storage/files/memory-file-system.ts';
 import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
+import { FailureLog } from '../telemetry/keep-trying.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { PeerRecords } from './rollback-detection/peer-records.ts';
 import type { Configuration } from './membership/configuration.ts';
@@ -51,8 +53,9 @@ export interface OpenDataOptions {
   readonly self: MemberInfo;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** See `OpenReplicatedStoreOptions`. */
+  /** See `OpenReplicatedStoreOptions` for these two. */
   readonly idFilterBytes: number | undefined;
+  readonly bundleMemoryBytes: number;
   /** There is a way to reach other members. */
   readonly hasTransport: boolean;
   /** See `OpenReplicatedStoreOptions`. */
@@ -90,16 +93,24 @@ export async function sharedConfiguration(places: CopyLocations): Promise<Config
 
 async function openAt(
   places: DataLocations,
-  { self, clock, logger, idFilterBytes, hasTransport }: OpenDataOptions,
+  { self, clock, logger, idFilterBytes, bundleMemoryBytes, hasTransport }: OpenDataOptions,
 ): Promise<OpenedData> {
   const keyValue = await places.openState();
   try {
-    const state = await EventState.open(keyValue, places.statePath, undefined, { clock, idFilterBytes });
+    const failures = new FailureLog('use bundles', { clock, logger });
+    const bundles = {
+      fileSystem: places.fileSystem,
+      path: `${places.path}/${BUNDLE_DIRECTORY}`,
+      memoryBytes: bundleMemoryBytes,
+      failed: (error: unknown) => failures.failed(error),
+    };
+    const state = await EventState.open(keyValue, places.statePath, undefined, { clock, idFilterBytes, bundles });
     const log = await recoverLog(places, state, self);
     try {
       const records = await PeerRecords.open(textFile(places.fileSystem, places.path, PEERS_FILE), logger);
       const copy = copyOf(places);
       if (hasTransport) await copy.read(places.memberId);
+      await state.bundles?.open();
       return { state, log, records, copy };
     } catch (error) {
       await log.close().catch(() => undefined);

@@ -53,8 +53,8 @@ export async function openReplicatedStore(
   let oldData: OldData | null = null;
   let withoutSpace: Configuration | null = null;
   try {
-    opened = await openDisk(path, options);
     await directory.checkOwner(owner);
+    opened = await openDisk(path, options);
     oldData = await OldData.open({ directory, disk: opened.disk, clock, logger });
     const isExhausted = opened.disk.level === 'exhausted' && !options.fatalError;
     const readOnly = isExhausted ? await openForReads(directory, opened, options) : null;

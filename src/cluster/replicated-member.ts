@@ -8,6 +8,7 @@ import type { MemberParts, RunningParts } from './assemble-member.ts';
 import { notServing } from '../domain/errors.ts';
 import type { ClusterAdmin } from '../ports/cluster-admin.ts';
 import type { DriverListener } from './driver/ports.ts';
+import { keepBundling } from './keep-bundling.ts';
 import { keepReclaiming } from './keep-reclaiming.ts';
 import { LOWEST_PRIORITY } from './leadership/successor.ts';
 import { transferLeadershipAway } from './leadership/transfer.ts';
@@ -186,7 +187,11 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     discovery.configured(driver.configuration.members);
     rollbackDetector.configured();
     driver.start(this);
-    this.#maintenance = Promise.all([keepReclaiming(this.#parts, signal), this.#parts.indexBuilder.run(signal)]);
+    this.#maintenance = Promise.all([
+      keepReclaiming(this.#parts, signal),
+      this.#parts.indexBuilder.run(signal),
+      keepBundling(this.#parts, signal),
+    ]);
     if (ownClusterId !== null) await bootstrap.create(ownClusterId, [self]);
     await leadership.until(() => (this.#isAboutToLead ? null : true), signal);
     if (transport === null) return;
@@ -269,6 +274,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     if (!failed) await attempt(() => compactor.compact());
     await attempt(() => copy.settled());
     await attempt(() => log.close());
+    await state.bundles?.close();
     await attempt(() => state.close());
     await attempt(release);
     if (errors.length > 0) throw errors[0];

@@ -227,6 +227,11 @@ export const settings = {
     'memory for the cache of events; if not set, what the other parts leave of the memory limit or do not use at the moment, or at most 128MiB without a limit',
     { min: 64 * KiB, max: 512 * GiB },
   ),
+  bundles: wordSetting(
+    'whether the member keeps compressed copies of streams on its disk, which make loads faster; with off, it deletes them; the CQL engine has none',
+    ['on', 'off'],
+    'on',
+  ),
   workers: integerOrAutoSetting(
     'number of threads that serve client connections; with 0, the main thread serves them; auto means the number of available cores minus 2, but at most 4, and at most one for each 768MiB of memory',
     { min: 0, max: 64 },

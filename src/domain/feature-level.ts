@@ -25,6 +25,9 @@ export const SECOND_VERSION_LEVEL = 9;
 /** The level at which a consumer group can take due times from its events. */
 export const DUE_TIME_LEVEL = 9;
 
+/** The level from which a member erases its bundles too. */
+export const BUNDLE_LEVEL = 9;
+
 /** The level of a member that reports none. */
 export const FIRST_LEVEL = 1;
 

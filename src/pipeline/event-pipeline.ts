@@ -42,6 +42,8 @@ export interface StreamRead {
    * any store will do.
    */
   readonly store?: StoreIdentity | undefined;
+  /** Lets a load be long. Only a caller that accounts for the memory of the answer may set it. */
+  readonly mayBeLong?: boolean;
 }
 
 export interface AllRead {

@@ -38,6 +38,9 @@ export interface StreamDocument {
 /** The most that one load returns: events of a stream, or appends of a query, and their bytes. */
 export const LOAD_EVENTS_MAX = 128;
 export const LOAD_BYTES_MAX = 128 * 1024;
+/** The same limits for a long load. */
+export const LONG_LOAD_EVENTS_MAX = 2048;
+export const LONG_LOAD_BYTES_MAX = 1024 * 1024;
 
 /** Returns whether a load may return these appends. */
 export function fitsIntoLoad(appends: readonly StoredAppend[]): boolean {
@@ -60,9 +63,20 @@ export interface StreamLoad {
   readonly direction: ReadDirection;
   readonly fromRevision: number | null;
   readonly limit: number | null;
+  /** With this, the answer may have `events` instead of `appends`, and be as long as it says. */
+  readonly encoded?: 'short' | 'long';
+}
+
+/** Exactly the events that a load asked for, as a ReadResponse message. */
+export interface EncodedEvents {
+  readonly wire: Uint8Array;
+  readonly count: number;
+  readonly lastRevision: number;
+  readonly lastPosition: number;
 }
 
 export interface StreamPart {
+  readonly events?: EncodedEvents;
   /** The revision is -1 if the stream does not exist. */
   readonly lastRevision: number;
   /**

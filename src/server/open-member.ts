@@ -86,6 +86,7 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       fallback,
       segmentBytes: settings.segmentSize,
       idFilterBytes: context.memory.idFilters,
+      bundleMemoryBytes: settings.bundles === 'on' && context.descriptors.bundles > 0 ? context.memory.bundles : 0,
       diskReserve: settings.diskReserve,
       interrupted: context.interrupted,
       waitsFor: (what) => {

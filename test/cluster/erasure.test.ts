@@ -1,13 +1,12 @@
 // Erasure on real processes: afterwards no file of any member has the erased bytes. One member was
 // down meanwhile, and others were killed while they erased.
 import { randomBytes } from 'node:crypto';
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { delay, systemClock } from '../../src/lib/clock.ts';
 import { eventually } from '../support/eventually.ts';
+import { filesWith } from '../support/files-with.ts';
 import { clusterForEachTest } from '../support/processes/cluster-for-each-test.ts';
-import type { ClusterNode, ClusterProcesses } from '../support/processes/cluster-processes.ts';
+import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
 
 /** Long enough to be unique, short enough to be in one piece in every format. */
 const MARKER_BYTES = 24;
@@ -19,19 +18,6 @@ let cluster: ClusterProcesses;
 clusterForEachTest((started) => {
   cluster = started;
 });
-
-/** The files of the member that contain one of the markers. */
-async function filesWith(node: ClusterNode, markers: readonly Buffer[]): Promise<readonly string[]> {
-  const entries = await readdir(node.dataDirectory, { recursive: true, withFileTypes: true });
-  const found: string[] = [];
-  for (const entry of entries.filter((one) => one.isFile())) {
-    const path = join(entry.parentPath, entry.name);
-    // A running member deletes files.
-    const bytes = await readFile(path).catch(() => Buffer.alloc(0));
-    if (markers.some((marker) => bytes.includes(marker))) found.push(path);
-  }
-  return found;
-}
 
 describe('the bytes of erased events', { timeout: 600_000 }, () => {
   it('are in no file of any member, whatever happened to the members meanwhile', async () => {
@@ -48,7 +34,7 @@ describe('the bytes of erased events', { timeout: 600_000 }, () => {
     for (const node of cluster.nodes) {
       await eventually(
         `${node.name} to have the events`,
-        async () => (await filesWith(node, markers)).length > 0,
+        async () => (await filesWith(node.dataDirectory, markers)).length > 0,
         60_000,
       );
     }
@@ -75,7 +61,7 @@ describe('the bytes of erased events', { timeout: 600_000 }, () => {
     }
     await client.untilErased(position, { signal: AbortSignal.timeout(180_000) });
 
-    for (const node of cluster.nodes) expect(await filesWith(node, markers), node.name).toEqual([]);
+    for (const node of cluster.nodes) expect(await filesWith(node.dataDirectory, markers), node.name).toEqual([]);
     const events = await client.readStream('person').toArray();
     expect(events.map(({ erased, data }) => [erased, data.length])).toEqual(markers.slice(40).map(() => [true, 0]));
   });

@@ -93,8 +93,9 @@ export class LoadCall extends RequestStreamCall {
     try {
       const pipeline = this.#pipelineOf(this);
       let loaded;
-      if (stream !== null) loaded = await pipeline.loadStream(readStreamRequest(stream), this.signal);
-      else if (all !== null) {
+      if (stream !== null) {
+        loaded = await pipeline.loadStream({ ...readStreamRequest(stream), mayBeLong: true }, this.signal);
+      } else if (all !== null) {
         const read = readAllRequest(all);
         loaded = read.reportsPosition === true ? null : await pipeline.loadAll(read, this.signal);
       } else throw invalidArgument('read', 'has no field set', 'stream or all');

@@ -50,12 +50,14 @@ export class Loads {
     try {
       await this.#consistent(read, signal);
       // Reserved streams take the streaming read, which alone implements their special rules.
-      const part = read.streamId.startsWith(SYSTEM_PREFIX) ? null : await store.loadStream(read);
+      const { streamId, direction, fromRevision, limit } = read;
+      const load = { streamId, direction, fromRevision, limit, encoded: read.mayBeLong ? 'long' : 'short' } as const;
+      const part = streamId.startsWith(SYSTEM_PREFIX) ? null : await store.loadStream(load);
       signal.throwIfAborted();
       if (part === null) return null;
       const { lastRevision, appends } = part;
-      if (lastRevision < 0) throw streamNotFound(read.streamId);
-      const { direction, limit } = read;
+      if (lastRevision < 0) throw streamNotFound(streamId);
+      if (part.events !== undefined) return { batch: part.events, lastRevision };
       const from = startOfStreamRead(read);
       // The streaming read finds out whether this member lags or the caller is ahead.
       if (direction === 'forwards' && from > lastRevision + 1) return null;

@@ -5,6 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { assert } from '../../lib/assert.ts';
+import { BUNDLE_FILES_MAX } from '../../storage/state/bundles/bundles.ts';
 
 /** The inputs of the plan. Sizes in bytes. */
 export interface DescriptorNeeds {
@@ -24,6 +25,8 @@ export interface DescriptorNeeds {
 export interface DescriptorPlan {
   /** Table files that RocksDB keeps open. Beyond this number it closes and reopens them. */
   readonly tables: number;
+  /** The files of the bundles. A low limit leaves none for them. */
+  readonly bundles: number;
   /** Concurrent connections to each port. */
   readonly clients: number;
   readonly metrics: number;
@@ -60,8 +63,9 @@ export function planDescriptors(limit: number, needs: DescriptorNeeds): Descript
   const left = limit - fixed;
   if (left < TABLES_MIN + CLIENTS_MIN) return { needed: fixed + TABLES_MIN + CLIENTS_MIN };
   const tables = Math.max(TABLES_MIN, Math.floor(left / 4));
-  const plan = { tables, clients: Math.min(CLIENTS_MAX, left - tables), metrics, peers };
-  assert(fixed + plan.tables + plan.clients <= limit, 'the descriptor plan stays within the limit');
+  const bundles = tables < 4 * BUNDLE_FILES_MAX ? 0 : BUNDLE_FILES_MAX;
+  const plan = { tables: tables - bundles, bundles, clients: Math.min(CLIENTS_MAX, left - tables), metrics, peers };
+  assert(fixed + tables + plan.clients <= limit, 'the descriptor plan stays within the limit');
   return plan;
 }
 

@@ -59,6 +59,7 @@ export function reportMemory(
     { name: 'subscriptions', limit: plan.subscriptions, used: () => pipeline.subscriptions.gauges().windowBytesMax },
     { name: 'replication', limit: plan.replication, used: () => ofStore('log_queued_bytes', 'apply_backlog_bytes') },
     { name: 'event-ids', limit: plan.idFilters, used: () => ofStore('event_id_filter_bytes') },
+    { name: 'bundles', limit: plan.bundles, used: () => ofStore('bundle_memory_bytes') },
     { name: 'erasures', limit: plan.erasures, used: () => ofStore('erasure_bytes') },
     { name: 'storage', limit: WRITE_BUFFERS * plan.writeBuffer, used: () => ofStore('rocksdb_memtable_bytes') },
   ]);

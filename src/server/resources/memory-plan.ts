@@ -81,6 +81,8 @@ export interface MemoryPlan {
   readonly snapshots: number;
   /** Filters of the event id index. */
   readonly idFilters: number;
+  /** The index of the bundles, and those that wait to be written. */
+  readonly bundles: number;
   /** Erasures that are not carried out yet. */
   readonly erasures: number;
   /** Events that wait for the consumers of groups. */
@@ -189,9 +191,10 @@ function divide(
 ): MemoryPlan {
   const share = (percent: number, max: number): number => Math.floor(Math.min(max, (free * percent) / 100));
   const tableIndexes = Math.max(share(4, 64 * MiB), Math.floor((free - SPARE_FROM) / 5));
-  // Filters beyond 128 MiB take their memory from the garbage, because that lowers no limit. Once
-  // the garbage has reached its maximum, there is memory that no part uses.
-  const fromGarbage = Math.ceil((share(5, 2_560 * MiB) - share(5, 128 * MiB)) / (workers + 1));
+  const bundles = share(1, 512 * MiB);
+  // Bundles, and filters beyond 128 MiB, take their memory from the garbage, because that lowers no
+  // limit. Once the garbage has reached its maximum, there is memory that no part uses.
+  const fromGarbage = Math.ceil((bundles + share(5, 2_560 * MiB) - share(5, 128 * MiB)) / (workers + 1));
   const plan: MemoryPlan = {
     total,
     workers,
@@ -215,6 +218,7 @@ function divide(
     tables: TABLES_MIN + Math.floor(tableIndexes / TABLE_INDEX_BYTES),
     snapshots: share(3, 64 * MiB),
     idFilters: share(5, Infinity),
+    bundles,
     erasures: share(2, 32 * MiB),
     consumerGroups: share(2, 64 * MiB),
     projections: share(2, 64 * MiB),
@@ -231,7 +235,7 @@ function divide(
 function roomForCache(plan: MemoryPlan, free: number): number {
   const clients = plan.requests + plan.responses + plan.windows + plan.calls * CALL_BYTES;
   const events = plan.appends + plan.loads + plan.subscriptions + plan.consumerGroups;
-  const storage = WRITE_BUFFERS * plan.writeBuffer + plan.tableIndexes + plan.idFilters + plan.erasures;
+  const storage = WRITE_BUFFERS * plan.writeBuffer + plan.tableIndexes + plan.idFilters + plan.bundles + plan.erasures;
   const heap = (plan.workers + 1) * plan.garbage + 2 * plan.semiSpace + plan.threads * THREAD_BYTES;
   const left = free * (1 - UNPLANNED_PART) - clients - events - storage - heap - plan.replication - plan.snapshots;
   return Math.floor(Math.max(plan.eventCache, Math.min(left, plan.total * CACHE_PART_MAX)));

@@ -1,20 +1,24 @@
 /**
  * Verifies a data directory that no server has open: the checksums and order of the log, the
- * records and indexes of the state, and that log and state belong together. Does not modify log or
+ * records and indexes of the state, the bundles, and that log and state belong together. Does not modify log or
  * state. Prints nothing.
  */
 import { StoreError } from '../../domain/errors.ts';
+import { checkBundles } from './check-bundles.ts';
 import { checkState } from './check-state.ts';
 import type { StateReport } from './check-state.ts';
+import type { ProblemList } from './problem-list.ts';
+import { BUNDLE_DIRECTORY } from '../files/directory/create-directory.ts';
 import { DataDirectory } from '../files/directory/data-directory.ts';
 import { nodeFileSystem } from '../files/node-file-system.ts';
 import { inspectRaftLog } from '../log/raft-log/inspect.ts';
 import type { RaftLogInspection } from '../log/raft-log/inspect.ts';
 import { openState } from '../rocks/open-state.ts';
+import { readSavedIndex } from '../state/bundles/saved-index.ts';
 
 /** A violation found by the check. */
 export interface CheckProblem {
-  readonly where: 'log' | 'state';
+  readonly where: 'log' | 'state' | 'bundles';
   readonly kind: string;
   readonly message: string;
 }
@@ -55,7 +59,7 @@ export type CheckProgress = (checked: number, total: number) => void;
 export async function checkDirectory(path: string, onProgress: CheckProgress): Promise<CheckReport> {
   const directory = await DataDirectory.open({ path });
   try {
-    const state = await inspectState(directory.statePath, onProgress);
+    const state = await inspectState(directory, onProgress);
     const index = 'report' in state ? state.report.appliedIndex : 0;
     const { logPath, identity } = directory;
     const log = await inspectRaftLog(nodeFileSystem, logPath, identity.logId, { index });
@@ -65,13 +69,28 @@ export async function checkDirectory(path: string, onProgress: CheckProgress): P
   }
 }
 
-type StateInspection = { readonly report: StateReport } | { readonly damage: string };
+/** The state's share of the progress, if there are bundles too. */
+const STATE_PART = 3 / 4;
 
-async function inspectState(path: string, onProgress: CheckProgress): Promise<StateInspection> {
+type StateInspection =
+  | { readonly report: StateReport; readonly bundles: ProblemList | null }
+  | { readonly damage: string };
+
+async function inspectState({ path, statePath }: DataDirectory, onProgress: CheckProgress): Promise<StateInspection> {
   try {
-    const keyValue = await openState(path, { readOnly: true });
+    const keyValue = await openState(statePath, { readOnly: true });
     try {
-      return { report: await checkState(keyValue, { onProgress }) };
+      const directory = { fileSystem: nodeFileSystem, path: `${path}/${BUNDLE_DIRECTORY}` };
+      const saved = await readSavedIndex(directory, keyValue);
+      const part = saved === null ? 1 : STATE_PART;
+      const report = await checkState(keyValue, {
+        onProgress: (done, all) => onProgress(Math.floor(part * done), all),
+      });
+      // Bundles can be compared only with sound pages.
+      if (saved === null || report.problemCount > 0) return { report, bundles: null };
+      const { events } = report;
+      const progress = (share: number): void => onProgress(Math.round((part + (1 - part) * share) * events), events);
+      return { report, bundles: await checkBundles(directory, saved, keyValue, progress) };
     } finally {
       await keyValue.close();
     }
@@ -83,13 +102,7 @@ async function inspectState(path: string, onProgress: CheckProgress): Promise<St
 
 function makeReport(directory: string, state: StateInspection, log: RaftLogInspection): CheckReport {
   const report = 'report' in state ? state.report : null;
-  const damage = 'damage' in state ? [{ where: 'state' as const, kind: 'damaged', message: state.damage }] : [];
-  const problems: CheckProblem[] = [
-    ...log.problems.map((message) => ({ where: 'log' as const, kind: 'damaged', message })),
-    ...damage,
-    ...(report?.problems ?? []).map(({ kind, message }) => ({ where: 'state' as const, kind, message })),
-  ];
-  const problemCount = log.problems.length + damage.length + (report?.problemCount ?? 0);
+  const { problems, problemCount } = problemsOf(state, log);
   const appliedIndex = report?.appliedIndex ?? 0;
   return {
     directory,
@@ -107,4 +120,19 @@ function makeReport(directory: string, state: StateInspection, log: RaftLogInspe
     problems,
     problemCount,
   };
+}
+
+function problemsOf(state: StateInspection, log: RaftLogInspection): Pick<CheckReport, 'problems' | 'problemCount'> {
+  const ofLog = log.problems.map((message): CheckProblem => ({ where: 'log', kind: 'damaged', message }));
+  if ('damage' in state) {
+    const problems = [...ofLog, { where: 'state', kind: 'damaged', message: state.damage } as const];
+    return { problems, problemCount: problems.length };
+  }
+  const { report, bundles } = state;
+  const problems = [
+    ...ofLog,
+    ...report.problems.map((problem): CheckProblem => ({ where: 'state', ...problem })),
+    ...(bundles?.kept ?? []).map((problem): CheckProblem => ({ where: 'bundles', ...problem })),
+  ];
+  return { problems, problemCount: ofLog.length + report.problemCount + (bundles?.count ?? 0) };
 }

@@ -13,7 +13,7 @@ import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { pageWith, readHeads } from '../state/state-view.ts';
 import { onConsistentState } from './consistent-work.ts';
 import type { ConsistencyWait } from './consistent-work.ts';
-import { planErasure, positionsOf, sizeOf, upToLargeRecord, writeRewrite } from './rewrite-pages.ts';
+import { planErasure, positionsOf, sizeOf, upToLargeRecord, writePlans, writeRewrite } from './rewrite-pages.ts';
 import { FOUND_PAGES_MAX, recordsFrom, searchEach } from './stream-records.ts';
 
 const PAGES_AT_ONCE = 64;
@@ -74,7 +74,7 @@ async function rewrite(
       const plans = await planErasure(state, step);
       ranges.push(...plans.map(positionsOf));
       const changed = plans.filter(({ before, after }) => before !== after);
-      await state.keyValue.write((batch) => {
+      await writePlans(state, changed, (batch) => {
         for (const plan of changed) writeRewrite(batch, plan, false);
         state.garbage.add(batch, changed.map(positionsOf));
       });

@@ -12,11 +12,20 @@ import { metaKeys, pageKey, positionOfKey } from '../state/keys.ts';
 import { itemsAt } from '../state/state-view.ts';
 import type { FetchedPage } from '../state/state-view.ts';
 import type { StoredRecord } from '../../record/record.ts';
-import { recordsIn, RecordStub, RemovedRange } from '../../record/removed-records.ts';
+import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
 import { noteReclaimed } from './index-removal.ts';
-import { planRemoval, positionsOf, sizeOf, upToLargeRecord, writePage, writeRewrite } from './rewrite-pages.ts';
+import {
+  changedBy,
+  planRemoval,
+  positionsOf,
+  sizeOf,
+  upToLargeRecord,
+  writePage,
+  writePlans,
+  writeRewrite,
+} from './rewrite-pages.ts';
 import type { PageRewrite } from './rewrite-pages.ts';
 
 /** Pages in one step: few, because the main thread decodes them. */
@@ -119,7 +128,7 @@ export class PagePass {
 
   async #rewrite(plans: readonly PageRewrite[], neighbours: readonly PageRewrite[]): Promise<number> {
     const pages = [...plans, ...neighbours].sort((a, b) => a.position - b.position);
-    this.reclaimed = plans.flatMap(reclaimedBy);
+    this.reclaimed = plans.flatMap(changedBy);
     const events = this.reclaimed.reduce((sum, { count }) => sum + count, 0);
     const written = await this.#write(pages, events);
     // Not before the write: until then, the events still need their ids.
@@ -156,8 +165,8 @@ export class PagePass {
       this.#onFreed?.(plan.position, freed);
     }
     if (changes.length === 0) return 0;
-    const emptied = plans.filter((plan) => reclaimedBy(plan).length > 0);
-    await this.#state.keyValue.write((batch) => {
+    const emptied = plans.filter((plan) => changedBy(plan).length > 0);
+    await writePlans(this.#state, emptied, (batch) => {
       for (const { plan, isMerged } of changes) writeRewrite(batch, plan, isMerged);
       for (const [position, range] of ranges) writePage(batch, position, [range]);
       this.#state.garbage.add(batch, emptied.map(positionsOf), events);
@@ -171,12 +180,6 @@ export class PagePass {
     if (this.#range === null || endOf(this.#range) !== firstPosition) return false;
     return (await this.#state.partitioning?.mayJoin(this.#range.firstPosition, firstPosition)) ?? true;
   }
-}
-
-function reclaimedBy({ before, after }: PageRewrite): readonly StoredRecord[] {
-  if (after === before) return [];
-  const kept = new Set(after);
-  return recordsIn(before).filter((record) => !kept.has(record));
 }
 
 /** The removed range that is all that is left of a page; null if there is more. */

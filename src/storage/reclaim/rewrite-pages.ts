@@ -1,6 +1,6 @@
 /**
  * Computes what pages look like without removed records and erased content, and which entries that
- * point to them become surplus. Writes nothing itself.
+ * point to them become surplus.
  */
 import { keepsAll } from '../../domain/removal/retention.ts';
 import { defined } from '../../lib/assert.ts';
@@ -18,7 +18,7 @@ import type { WriteBatch } from '../key-value/key-value.ts';
 import { largeRecordKey, pageKey, readStreamIndexKey, streamHeadKey, streamIndexKey, typeKey } from '../state/keys.ts';
 import { INLINE_PAGE_BYTES } from '../../record/page.ts';
 import { StoredRecord } from '../../record/record.ts';
-import { RemovedRange, stubOf } from '../../record/removed-records.ts';
+import { recordsIn, RemovedRange, stubOf } from '../../record/removed-records.ts';
 import type { PageItem, RecordStub } from '../../record/removed-records.ts';
 import { isExpired, remainsOf } from './remains.ts';
 import type { StreamState } from './remains.ts';
@@ -249,6 +249,22 @@ function encodeItems(items: readonly PageItem[]): Uint8Array {
       return [length, bytes];
     }),
   );
+}
+
+/** Returns the records that the page loses, or that lose content. */
+export function changedBy({ before, after }: PageRewrite): readonly StoredRecord[] {
+  if (after === before) return [];
+  const kept = new Set(after);
+  return recordsIn(before).filter((record) => !kept.has(record));
+}
+
+/** Makes the write that carries out these plans, once the bundles that they outdate are gone. */
+export function writePlans(
+  { bundles, keyValue }: ReclaimableState,
+  plans: readonly PageRewrite[],
+  fill: (batch: WriteBatch) => void,
+): Promise<void> {
+  return bundles?.change(plans.flatMap(changedBy), () => keyValue.write(fill)) ?? keyValue.write(fill);
 }
 
 /** Returns the positions of all events in the page. */

@@ -16,6 +16,8 @@ import { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { ReadDirection } from '../../ports/store-reads.ts';
 import type { Page } from '../../record/page.ts';
 import type { InstalledSnapshot, StateEntry } from '../state-entry.ts';
+import { Bundles } from './bundles/bundles.ts';
+import type { BundleOptions } from './bundles/bundles.ts';
 import { EventIdIndex } from './event-id-index/event-id-index.ts';
 import { assertPossible, DEFAULT_SHAPE } from './event-id-index/index-shape.ts';
 import type { IndexShape } from './event-id-index/index-shape.ts';
@@ -47,7 +49,6 @@ import {
   FORMAT_WITHOUT_EMPTY_RUNS,
   formatFor,
   readConsistentEnd,
-  readFormat,
   readMeta,
   writeFirstMeta,
   writeFormat,
@@ -55,6 +56,7 @@ import {
 } from './state-meta.ts';
 import type { StateMeta } from './state-meta.ts';
 import type { StateView, TagKeys } from './state-view.ts';
+import { StoredFormat } from './stored-format.ts';
 import { findIndexTermsAhead, writeGroup, writeHeads } from './write-group.ts';
 
 export interface EventStateOptions {
@@ -64,6 +66,8 @@ export interface EventStateOptions {
   readonly idFilterBytes?: number | undefined;
   /** See `StateView`. */
   readonly refresh?: StateView['refresh'];
+  /** Whoever changes the pages of a data directory must pass this. */
+  readonly bundles?: BundleOptions | undefined;
 }
 
 /** What {@link EventState.open} has read. */
@@ -73,6 +77,7 @@ interface OpenedState {
   readonly erasures: Erasures;
   readonly garbage: Garbage;
   readonly tagKeys: TagKeys;
+  readonly bundles: Bundles | null;
 }
 
 export class EventState {
@@ -80,6 +85,7 @@ export class EventState {
   readonly reads: EventReads;
   /** The reads for users and for decisions that wait for the engine. */
   readonly engineReads: PendingWork;
+  readonly bundles: Bundles | null;
   readonly #keyValue: KeyValue;
   /** For reads that no append waits for. */
   readonly #reader: LimitedReader;
@@ -97,19 +103,20 @@ export class EventState {
   readonly #history: HistoryChecksum;
   #consistentFrom: number;
   #consistentEnd: number | null = null;
-  /** The stored format is known to be at least this. */
-  #leastFormat = 0;
+  readonly #format: StoredFormat;
   #durableIndex = 0;
   /** The write in progress. Stays set after a failure, because nothing may be applied then. */
   #applying: Promise<void> | null = null;
 
   private constructor(
     keyValue: KeyValue,
-    { meta, retentions, erasures, garbage, tagKeys }: OpenedState,
+    { meta, retentions, erasures, garbage, tagKeys, bundles }: OpenedState,
     { clock = systemClock, idFilterBytes, refresh }: EventStateOptions,
   ) {
+    this.bundles = bundles;
     this.#refresh = refresh;
     this.#keyValue = keyValue;
+    this.#format = new StoredFormat(keyValue);
     this.#slices = new WorkSlices(clock);
     this.engineReads = new PendingWork(clock);
     this.#reader = new LimitedReader(keyValue, this.engineReads);
@@ -127,6 +134,7 @@ export class EventState {
     const reader = new BatchingReader(this.#reader, Math.ceil(this.#reader.readsAtOnce / 2));
     const applied = {
       reader,
+      bundles,
       indexReader: localIndexStore(keyValue, reader),
       view: () => this.#view(this.#reader),
       lastCreatedAt: () => this.#applied.lastCreatedAt,
@@ -163,7 +171,10 @@ export class EventState {
       garbage: await Garbage.open(keyValue),
       tagKeys: { haveText: textTags.length > 0 },
     };
-    const state = new EventState(keyValue, opened, options);
+    const beforeWrite = (): Promise<void> => state.#format.raise(state.#applying);
+    const parts = { clock: options.clock ?? systemClock, state: keyValue, erasures: opened.erasures, beforeWrite };
+    const bundles = options.bundles === undefined ? null : new Bundles({ ...options.bundles, ...parts });
+    const state: EventState = new EventState(keyValue, { ...opened, bundles }, options);
     state.#consistentEnd = await readConsistentEnd(keyValue, meta.consistentFrom);
     await state.#verifyEnd();
     await state.#restoreEventIds();
@@ -352,9 +363,8 @@ export class EventState {
     const system = appends.filter(({ isSystem }) => isSystem);
     const retentions = retentionsIn(system);
     const erasures = erasuresIn(system);
-    const format = formatFor(appends, eventIds.hasEmptyRuns);
-    // The key-value store may have raised the format further.
-    const raisesFormat = format > this.#leastFormat && format > (await readFormat(this.#keyValue));
+    const needed = formatFor(appends, eventIds.hasEmptyRuns);
+    const format = this.#format.covers(needed) ? null : await this.#format.toWrite(needed);
     let pages: readonly Page[] = [];
     await this.#keyValue.write((batch) => {
       pages = fresh.flatMap((group) => writeGroup(batch, group, heads, indexTerms));
@@ -362,7 +372,7 @@ export class EventState {
       for (const [streamId, value] of retentions) batch.put(retentionKey(streamId), value);
       writeErasures(batch, erasures);
       eventIds.write(batch);
-      if (raisesFormat) writeFormat(batch, format);
+      if (format !== null) writeFormat(batch, format);
       if (confState !== null && confState !== this.#confState) batch.put(metaKeys.confState, confState);
       if (!this.isConsistent) writeInconsistency(batch, this.#consistentFrom, this.#consistentEnd, applied.index);
       batch.put(metaKeys.applied, encodeApplied(applied));
@@ -373,7 +383,6 @@ export class EventState {
     this.#erasures.take(erasures);
     this.reads.take(appends, pages);
     this.#confState = confState;
-    this.#leastFormat = Math.max(this.#leastFormat, format);
     eventIds.done();
     return appends;
   }
@@ -413,6 +422,7 @@ export class EventState {
   get reclaimable(): ReclaimableState {
     return {
       keyValue: this.#keyValue,
+      bundles: this.bundles,
       retentions: this.#retentions,
       erasures: this.#erasures,
       garbage: this.#garbage,
@@ -432,6 +442,7 @@ export class EventState {
       ['event_id_filter_bytes', this.#eventIds.filterBytes],
       ['event_id_filter_coverage_ratio', this.#eventIds.filterCoverage],
       ['erasure_bytes', this.#erasures.bytes],
+      ...(this.bundles?.gauges() ?? []),
     ]);
   }
 

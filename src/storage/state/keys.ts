@@ -32,6 +32,8 @@ export const keyKinds = {
 
 export type KeyKind = keyof typeof keyKinds;
 
+export const ALL_KEYS: KeyRange = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
+
 /** The individual entries of kind `meta`, by their second byte. */
 export const metaKeys = {
   format: Uint8Array.of(keyKinds.meta, 0x01),

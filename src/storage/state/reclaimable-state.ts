@@ -3,6 +3,7 @@
  * safe, because `apply` only adds pages, and reclaiming only changes what exists and is removed for
  * good: neither changes what the other reads.
  */
+import type { Bundles } from './bundles/bundles.ts';
 import type { EventIdIndex } from './event-id-index/event-id-index.ts';
 import type { KeyValue } from '../key-value/key-value.ts';
 import type { Erasures } from './erasures.ts';
@@ -22,6 +23,7 @@ export interface ReclaimableState {
   /** If this is set, a tombstoned stream keeps its head and the stub of its last record. */
   readonly partitioning?: Partitioning;
   readonly keyValue: KeyValue;
+  readonly bundles?: Bundles | null;
   readonly retentions: Retentions;
   readonly erasures: Erasures;
   readonly garbage: Garbage;

@@ -10,7 +10,7 @@ import type { StoredRecord } from '../../record/record.ts';
 import type { KeyValue, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
 import { erasuresIn } from './erasures.ts';
 import { Garbage } from './garbage.ts';
-import { metaKeys } from './keys.ts';
+import { ALL_KEYS, metaKeys } from './keys.ts';
 import { decodeProgress, encodeProgress, NOTHING_INDEXED } from './event-id-index/index-shape.ts';
 import type { IndexProgress, IndexShape } from './event-id-index/index-shape.ts';
 import { retentionsIn } from './retentions.ts';
@@ -46,7 +46,6 @@ const NOTHING_APPLIED: AppliedState = {
   summedFrom: 0,
   sum: 0,
 };
-const EVERYTHING = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
 
 /**
  * Reads the entries; null for an empty store. `place` names the state in errors, for example its
@@ -59,7 +58,7 @@ export async function readMeta(keyValue: KeyValue, place: string): Promise<State
   const values = await keyValue.getMany(keys);
   const [format = null, applied = null, confState = null, eventIds = null, from = null] = values;
   if (format === null) {
-    const [entry] = await keyValue.scan(EVERYTHING, { limit: 1, keysOnly: true });
+    const [entry] = await keyValue.scan(ALL_KEYS, { limit: 1, keysOnly: true });
     if (entry !== undefined) throw corruption(place, 'it has entries but no format version');
     return null;
   }

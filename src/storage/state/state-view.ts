@@ -30,6 +30,12 @@ export interface FoundStream {
   readonly head: StreamHead;
 }
 
+/** The revisions first <= revision <= last of a stream. The range is never empty. */
+export interface Revisions {
+  readonly first: number;
+  readonly last: number;
+}
+
 export interface StateView {
   readonly keyValue: KeyValueReader;
   /** Every position below this exists. */

@@ -8,6 +8,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GraveyarClient } from '../../../src/client/index.ts';
+import { withBundles } from '../../support/files-with.ts';
 import type { Member } from '../member.ts';
 import { runMortalLoad, secretsIn } from './mortal-load.ts';
 import type { Secrets } from './mortal-load.ts';
@@ -60,7 +61,7 @@ export class MemberRemovals {
       for (const entry of readdirSync(options.dataDirectory, { recursive: true, withFileTypes: true })) {
         if (!entry.isFile()) continue;
         const path = join(entry.parentPath, entry.name);
-        const stored = secretsIn(readFileSync(path));
+        const stored = secretsIn(withBundles(path, readFileSync(path)));
         const left = [...stored].filter((secret) => erased.has(secret));
         found.push(...violation(`${path} has what was erased`, left));
         for (const secret of stored) unseen.delete(secret);

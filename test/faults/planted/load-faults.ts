@@ -29,6 +29,27 @@ export const LOAD_FAULTS: readonly PlantedFault[] = [
     caughtBy: ON_ONE_NODE,
   },
   {
+    name: 'erased-content-stays-in-a-bundle',
+    mistake: 'an erasure takes a bundle out of the index, and leaves its bytes in the file',
+    find: 'await segment?.file?.write([new Uint8Array(storedBytes)], offset - segment.start);',
+    replace: '',
+    caughtBy: { file: 'cluster/bundles.test.ts', test: 'lose erased events and fields' },
+  },
+  {
+    name: 'bundle-from-before-an-erasure',
+    mistake: 'a read bundles records although their pages have changed since it began',
+    find: ' || stamp !== this.stamp',
+    replace: '',
+    caughtBy: { file: 'unit/storage/state/bundles/bundles.test.ts', test: 'a read that began before the change' },
+  },
+  {
+    name: 'bundle-shows-erased-content',
+    mistake: 'a load sends a bundle as it is, although an erasure of its stream waits',
+    find: ' && erased.of(streamId) === null',
+    replace: '',
+    caughtBy: { file: 'unit/storage/state/bundles/bundles.test.ts', test: 'is hidden while its erasure waits' },
+  },
+  {
     name: 'cached-list-misses-an-append',
     mistake: 'a cached list of the pages with a tag is used after an append with that tag',
     find: ' || this.#lists.epoch(slot) < termEnd',

@@ -9,6 +9,7 @@ import { Entries } from '../../../src/storage/indexes/entries.ts';
 import { hashValue } from '../../../src/storage/indexes/value-hashes.ts';
 import { isInfoLog } from '../../../src/storage/rocks/info-log.ts';
 import { INDEX_BLOCKS, indexBlockKey } from '../../../src/storage/state/keys.ts';
+import { withBundles } from '../files-with.ts';
 import { isBallast } from './ballast.ts';
 import { batchEntries, logRecords, tableEntries } from './rocks-files.ts';
 import type { RawEntry } from './rocks-files.ts';
@@ -68,6 +69,7 @@ function decode(path: string, bytes: Buffer): { readonly text?: Buffer; readonly
     const records = logRecords(bytes);
     return { text: Buffer.concat(records), entries: records.flatMap(batchEntries) };
   }
+  if (name.endsWith('.zst')) return { text: withBundles(path, bytes) };
   if (name.startsWith('MANIFEST-')) return { text: Buffer.concat(logRecords(bytes)) };
   if (isInfoLog(name)) {
     const keys = bytes.toString('latin1').match(/[0-9A-F]{16,}/g) ?? [];

@@ -12,7 +12,7 @@ import { proposed } from '../events.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { appendOfStep } from '../store/life-steps.ts';
 import type { LifeStep } from '../store/life-steps.ts';
-import { collectEvents } from './decoded-batch.ts';
+import { collectEvents, decodeBatch } from './decoded-batch.ts';
 import type { LoadSubject } from './load-subjects.ts';
 
 const { signal } = new AbortController();
@@ -87,6 +87,11 @@ async function compare(reader: ComposedPipeline, random: SeededRandom): Promise<
       wanted((event) => event.streamId === streamId),
       JSON.stringify(read),
     );
+
+    const loaded = await reader
+      .loadStream({ ...read, mayBeLong: true }, signal)
+      .then((one) => one?.batch, emptyIf(MISSING));
+    if (loaded != null && 'wire' in loaded) deepStrictEqual(decodeBatch(loaded), found, `long ${JSON.stringify(read)}`);
 
     const items = Array.from({ length: random.between(1, 2) }, () => {
       const tags = TAGS.filter(() => random.chance(0.3));

@@ -31,7 +31,7 @@ const ONE_VALUE = names(`
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
   archive-to as at at-least at-position audit audit-retention authentication await-import disable-authentication
   correlation-id emit-from event-cache-size event-id since store
-  before buffer call-timeout change-timeout
+  before buffer bundles call-timeout change-timeout
   checkpoint-events checkpoint-interval cluster-id concurrency config connection-directory consumers content-type
   kurrent-omit-caught-up add-stream-prefix array time-format cql-accept-old-scylla
   cql-accept-unsynced cql-consistency cql-datacenter cql-keyspace cql-password-file cql-timeout cql-tls-authority

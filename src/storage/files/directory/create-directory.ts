@@ -8,6 +8,7 @@
 import { randomInt, randomUUID } from 'node:crypto';
 
 import { StoreError } from '../../../domain/errors.ts';
+import { emptyDirectory } from '../empty-directory.ts';
 import type { FileSystem } from '../file-system.ts';
 import { IDENTITY_FILE, NEW_IDENTITY_FILE, writeIdentity } from './identity-file.ts';
 import type { Identity } from './identity.ts';
@@ -26,6 +27,7 @@ const SUCCESSOR = 'successor';
 export const INCOMPLETE_FILE = 'incomplete';
 export const LOG_DIRECTORY = 'log';
 export const STATE_DIRECTORY = 'state';
+export const BUNDLE_DIRECTORY = 'bundles';
 /** Names that may exist in an unused directory. The root of an ext4 volume has `lost+found`. */
 const HARMLESS_NAMES: ReadonlySet<string> = new Set([LOCK_FILE, INCOMPLETE_FILE, `${CREATING_FILE}.new`, 'lost+found']);
 
@@ -160,10 +162,4 @@ async function markCreation(fileSystem: FileSystem, path: string, text: string):
   await textFile(fileSystem, path, CREATING_FILE).write(text);
   const slash = path.lastIndexOf('/');
   if (slash > 0) await fileSystem.syncDirectory(path.slice(0, slash));
-}
-
-async function emptyDirectory(fileSystem: FileSystem, path: string): Promise<void> {
-  if (!(await fileSystem.exists(path))) return;
-  for (const name of await fileSystem.list(path)) await fileSystem.unlink(`${path}/${name}`);
-  await fileSystem.syncDirectory(path);
 }

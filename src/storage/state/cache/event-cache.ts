@@ -1,9 +1,9 @@
 /**
- * The cache of events. It finds records by stream and revision, pages by position, and the lists of
+ * The cache of events. It finds records by stream and revision, pages by position, bundles, and the lists of
  * pages that scans of a type or tag have found. Must not know heads or retentions: each read works
  * out anew which events it may show.
  *
- * Invariants: what it returns is a copy, and has no content that an erasure has taken out of the
+ * Invariants: what it returns is a copy, except for bundles, and has no content that an erasure has taken out of the
  * engine. For that, each record and page has an *erasure epoch*: the value of `Erasures.through`
  * before it was fetched. Reads leave out the content of pending erasures themselves, as they do for
  * what the engine returns.
@@ -20,6 +20,8 @@ import type { StoredRecord } from '../../../record/record.ts';
 import { decodeItem, RemovedRange, streamPartAt } from '../../../record/removed-records.ts';
 import type { StreamItem } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
+import { isBundleAt } from '../bundles/bundle.ts';
+import type { BundlePlace } from '../bundles/bundle.ts';
 import type { Erasures } from '../erasures.ts';
 import type { FoundStream } from '../state-view.ts';
 import { Ring } from './ring.ts';
@@ -44,9 +46,10 @@ const STRIDE = 16;
 const FOLLOWED_REVISIONS = 32;
 /** One read may fill this fraction of the cache. It is less than `OLD_PART` of the ring. */
 const READ_PART = 1 / 8;
-/** No stream has these numbers, so the keys of pages and lists can begin with them. */
+/** No stream has these numbers, so the keys of pages, lists and bundles can begin with them. */
 const PAGE = -1;
 const LIST = -2;
+const BUNDLE = -3;
 const POSITION_BYTES = 8;
 
 /** What one read may add to the cache. */
@@ -124,6 +127,33 @@ export class EventCache implements CacheCounts {
     }
     if (found.length > 0) this.#admission.add(streamNumber, followedKey(last + 1));
     return found;
+  }
+
+  /**
+   * Returns a view of an expanded bundle, which is valid until the cache changes, or null. A bundle
+   * needs no epoch, because an erased one has no place by which to ask for it.
+   */
+  bundle(place: BundlePlace): Uint8Array | null {
+    const slot = this.#pages.find(BUNDLE, place.offset);
+    const bundle = slot === -1 ? null : this.#ring.get(this.#pages.offset(slot));
+    return bundle !== null && isBundleAt(place, bundle) ? bundle : null;
+  }
+
+  /** Notes that a read needs the bundle, and returns whether it is cached. */
+  renewBundle(fillBudget: FillBudget, place: BundlePlace): boolean {
+    const bundle = this.bundle(place);
+    if (bundle === null) return false;
+    this.#admission.add(place.streamNumber, followedKey(place.firstRevision + place.count));
+    const offset = this.#pages.offset(this.#pages.find(BUNDLE, place.offset));
+    if (this.#renews(fillBudget, offset, bundle)) this.#addBundle(place, copyOf(bundle));
+    return true;
+  }
+
+  /** Offers an expanded bundle, like {@link offer}. */
+  offerBundle(fillBudget: FillBudget, place: BundlePlace, bundle: Uint8Array): void {
+    if (!this.#allows(fillBudget) || (this.#ring.isFull && !this.#admission.add(BUNDLE, place.offset))) return;
+    fillBudget.bytes -= bundle.length;
+    this.#addBundle(place, bundle);
   }
 
   /** Returns the copies that `select` makes of a page's records, or null if it is not cached. */
@@ -276,6 +306,11 @@ export class EventCache implements CacheCounts {
       this.#register(page, at, offset + at, epoch);
       at += readU32(page, at - RECORD_LENGTH_SIZE) + RECORD_LENGTH_SIZE;
     }
+  }
+
+  #addBundle(place: BundlePlace, bundle: Uint8Array): void {
+    const offset = this.#add(bundle);
+    if (offset !== null) this.#pages.set(BUNDLE, place.offset, offset, 0);
   }
 
   #addList(key: Uint8Array, entry: Uint8Array, end: number): void {

@@ -24,9 +24,8 @@ export class BudgetedPages implements KeyValueReader {
 
   /** The keys must be all pages, or none. */
   getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]> {
-    const { budget } = this;
-    return budget !== null && keys[0]?.[0] === keyKinds.page
-      ? this.#getPages(keys, budget)
+    return this.budget !== null && keys[0]?.[0] === keyKinds.page
+      ? this.withBytes(keys.length * INLINE_PAGE_BYTES, () => this.#inner.getMany(keys))
       : this.#inner.getMany(keys, form);
   }
 
@@ -34,13 +33,14 @@ export class BudgetedPages implements KeyValueReader {
     return this.#inner.scan(range, options);
   }
 
-  async #getPages(keys: readonly Uint8Array[], budget: ByteBudget): Promise<(Uint8Array | null)[]> {
-    const bytes = keys.length * INLINE_PAGE_BYTES;
-    if (!budget.take(bytes)) await new Promise<void>((resolve) => void budget.wait(bytes, resolve));
+  /** Runs a fetch that holds this many bytes until it settles. */
+  async withBytes<T>(bytes: number, fetch: () => Promise<T>): Promise<T> {
+    const { budget } = this;
+    if (budget?.take(bytes) === false) await new Promise<void>((resolve) => void budget.wait(bytes, resolve));
     try {
-      return await this.#inner.getMany(keys);
+      return await fetch();
     } finally {
-      budget.release(bytes);
+      budget?.release(bytes);
     }
   }
 }

@@ -1,35 +1,34 @@
 /**
  * Fetches the scattered records of one read, for loads and for the chunks of streaming reads. The
- * cache answers what it can. The other pages are fetched together, and offered to the cache.
+ * cache and the bundles answer what they can. The other pages are fetched together, and offered to the cache.
  *
  * It handles only the common case. A large record, a page that is being reclaimed, and damage give
  * null: the reads in `../read` tell them apart.
  */
 import { freeBuffer } from '../../../lib/free-buffer.ts';
+import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
+import type { EncodedEvents } from '../../../ports/store-reads.ts';
 import { itemOfPage, isPageAt } from '../../../record/page.ts';
 import type { StoredRecord } from '../../../record/record.ts';
-import { RemovedRange } from '../../../record/removed-records.ts';
+import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
+import type { BundleReads } from '../bundles/bundle-reads.ts';
 import type { FillBudget, EventCache, PageList } from '../cache/event-cache.ts';
 import { pageKey, positionOfKey } from '../keys.ts';
 import { itemsAt } from '../state-view.ts';
-import type { FoundStream } from '../state-view.ts';
+import type { FoundStream, Revisions } from '../state-view.ts';
 import type { RecordLocation } from '../values.ts';
 import { findLocations, LOW_REVISIONS } from './find-locations.ts';
 import type { QueryPrefilter } from './query-prefilter.ts';
-
-/** The revisions first <= revision <= last of a stream. The range is never empty. */
-export interface Revisions {
-  readonly first: number;
-  readonly last: number;
-}
 
 /** One multi-get fetches the pages of at most this many records. */
 const RECORDS_AT_ONCE = 128;
 
 /** Each read makes its own loader, after its view and before it fetches any record. */
 export class RecordLoader {
+  /** The bundles of the stream that is read, if it may have any. */
+  readonly bundles: BundleReads | null;
   readonly #reader: KeyValueReader;
   readonly #cache: EventCache | null;
   readonly #fillBudget: FillBudget;
@@ -39,7 +38,8 @@ export class RecordLoader {
    * one page of a scan. The next page fetches the read-ahead again, which the cache would mistake
    * for reuse.
    */
-  constructor(reader: KeyValueReader, cache: EventCache | null, mayEvict = true) {
+  constructor(reader: KeyValueReader, cache: EventCache | null, mayEvict = true, bundles: BundleReads | null = null) {
+    this.bundles = bundles;
     this.#reader = reader;
     this.#cache = cache;
     this.#fillBudget = cache?.fillBudget(mayEvict) ?? { epoch: 0, mayEvict, bytes: 0 };
@@ -55,10 +55,20 @@ export class RecordLoader {
   /** Returns the items with these revisions, oldest first. Returns null beyond `bytesMax`. */
   async ofStream(stream: FoundStream, wanted: Revisions, bytesMax: number): Promise<StreamItem[] | null> {
     const { streamNumber, lastRevision } = stream.head;
-    const items = this.#cache?.items(this.#fillBudget, stream, wanted.first, wanted.last, bytesMax) ?? [];
+    let items = this.#cache?.items(this.#fillBudget, stream, wanted.first, wanted.last, bytesMax) ?? [];
     if (bytesOf(items) > bytesMax) return null;
-    const missing = missingIn(items, wanted);
-    const hits = items.length;
+    let missing = missingIn(items, wanted);
+    let hits = items.length;
+    const bundled = missing.length === 0 ? [] : (this.bundles?.find(hullOf(missing), bytesMax) ?? []);
+    if (this.bundles !== null && bundled.length > 0) {
+      const records = await this.bundles.records(this.#fillBudget, bundled, wanted);
+      const firsts = new Set(records.map(({ firstRevision }) => firstRevision));
+      items = items.filter(({ firstRevision }) => !firsts.has(firstRevision));
+      hits = items.length;
+      items = [...items, ...records].sort(byRevision);
+      if (bytesOf(items) > bytesMax) return null;
+      missing = missingIn(items, wanted);
+    }
     if (missing.length === 0) {
       this.count(hits, 0);
       return items;
@@ -76,8 +86,32 @@ export class RecordLoader {
       items.push(...fetched);
     }
     this.count(hits, places.length);
-    items.sort((a, b) => a.firstRevision - b.firstRevision);
-    return isWhole(items, wanted) ? items : null;
+    return isWhole(items.sort(byRevision), wanted) ? items : null;
+  }
+
+  /**
+   * Returns the events with these revisions as one message. Returns null unless bundles have all but
+   * a short load of them, and if the bundles exceed `bytesMax`. See `BundleReads.events` for `areShown`.
+   */
+  async encoded(
+    stream: FoundStream,
+    wanted: Revisions,
+    bytesMax: number,
+    areShown: () => boolean,
+  ): Promise<EncodedEvents | null> {
+    const places = this.bundles?.find(wanted, bytesMax) ?? [];
+    if (this.bundles === null || places.length === 0) return null;
+    const gaps = gapsIn(places, wanted);
+    if (gaps.reduce((sum, { first, last }) => sum + last - first + 1, 0) > LOAD_EVENTS_MAX) return null;
+    const others: StoredRecord[] = [];
+    for (const gap of gaps) {
+      const items = await this.ofStream(stream, gap, Math.min(LOAD_BYTES_MAX, bytesMax) - bytesOf(others));
+      const records = recordsIn(items ?? []);
+      if (records.length !== items?.length) return null;
+      others.push(...records);
+    }
+    const events = await this.bundles.events(this.#fillBudget, places, others, wanted, areShown);
+    return events !== null && events.wire.length <= bytesMax ? events : null;
   }
 
   /**
@@ -192,15 +226,32 @@ function isOfStream(item: PageItem | null | undefined, streamNumber: number): it
   return item != null && !(item instanceof RemovedRange) && item.streamNumber === streamNumber;
 }
 
-/** Returns the wanted revisions that the ascending items lack. */
-function missingIn(items: readonly StreamItem[], { first, last }: Revisions): number[] {
-  const missing: number[] = [];
+function byRevision(a: StreamItem, b: StreamItem): number {
+  return a.firstRevision - b.firstRevision;
+}
+
+function hullOf(revisions: readonly number[]): Revisions {
+  return { first: revisions[0] ?? 0, last: revisions.at(-1) ?? 0 };
+}
+
+/** Returns the ranges of wanted revisions that the ascending parts lack. */
+function gapsIn(
+  parts: readonly Pick<StreamItem, 'firstRevision' | 'count'>[],
+  { first, last }: Revisions,
+): Revisions[] {
+  const gaps: Revisions[] = [];
   let next = first;
-  for (const { firstRevision, count } of items) {
-    while (next < firstRevision) missing.push(next++);
+  for (const { firstRevision, count } of parts) {
+    if (next < firstRevision) gaps.push({ first: next, last: firstRevision - 1 });
     next = firstRevision + count;
   }
-  while (next <= last) missing.push(next++);
+  if (next <= last) gaps.push({ first: next, last });
+  return gaps;
+}
+
+function missingIn(items: readonly StreamItem[], wanted: Revisions): number[] {
+  const missing: number[] = [];
+  for (const { first, last } of gapsIn(items, wanted)) for (let next = first; next <= last;) missing.push(next++);
   return missing;
 }
 

@@ -11,16 +11,21 @@ import { streamExists } from '../../../domain/removal/retention.ts';
 import type { Retention } from '../../../domain/removal/retention.ts';
 import { subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
-import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
-import type { StreamLoad, StreamPart } from '../../../ports/store-reads.ts';
+import {
+  LOAD_BYTES_MAX,
+  LOAD_EVENTS_MAX,
+  LONG_LOAD_BYTES_MAX,
+  LONG_LOAD_EVENTS_MAX,
+} from '../../../ports/store-reads.ts';
+import type { EncodedEvents, StreamLoad, StreamPart } from '../../../ports/store-reads.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import type { Erasures } from '../erasures.ts';
 import type { RecentHeads } from '../recent-heads.ts';
 import type { Retentions } from '../retentions.ts';
 import { readHeads } from '../state-view.ts';
-import type { StateView } from '../state-view.ts';
-import type { RecordLoader, Revisions } from './load-records.ts';
+import type { FoundStream, Revisions, StateView } from '../state-view.ts';
+import type { RecordLoader } from './load-records.ts';
 
 /** What a state keeps in memory. It updates all of it with each write, in the same turn. */
 export interface StateMemory {
@@ -33,7 +38,7 @@ export interface LoadParts extends StateMemory {
   /** Concurrent lookups through this reader share a multi-get. */
   readonly reader: KeyValueReader;
   readonly view: () => StateView;
-  readonly loader: (mayEvict: boolean) => RecordLoader;
+  readonly loader: (stream: FoundStream, mayEvict: boolean) => RecordLoader;
   readonly untilVisible: (position: number) => Promise<void>;
   /** The first revision that the retention keeps now. */
   readonly firstKept: (retention: Retention, lastRevision: number) => number;
@@ -65,7 +70,7 @@ export class StreamLoads {
   }
 
   async #load(load: StreamLoad): Promise<StreamPart | null> {
-    const { streamId, direction } = load;
+    const { streamId } = load;
     const { heads, retentions } = this.#parts;
     let head: StreamHead | null | undefined = heads.get(streamId);
     let retention = retentions.known(streamId);
@@ -79,12 +84,46 @@ export class StreamLoads {
     const { lastRevision } = head;
     const wanted = revisionsOf(load, this.#parts.firstKept(retention, lastRevision), head);
     if (wanted.first > wanted.last) return { lastRevision, appends: [] };
+    const stream = { streamId, head };
+    const loader = this.#parts.loader(stream, wanted.first === 0 || wanted.last === lastRevision);
+    const encoding = this.#encoded(load, loader, stream, wanted, retention);
+    const events = encoding && (await encoding);
+    return events === null ? this.#appends(load, loader, stream, wanted) : { lastRevision, appends: [], events };
+  }
+
+  /** Returns the events without an object for each record, if bundles allow that. */
+  #encoded(
+    { streamId, direction, encoded }: StreamLoad,
+    loader: RecordLoader,
+    stream: FoundStream,
+    wanted: Revisions,
+    retention: Retention,
+  ): Promise<EncodedEvents | null> | null {
+    const [eventsMax, bytesMax] =
+      encoded === 'long' ? [LONG_LOAD_EVENTS_MAX, LONG_LOAD_BYTES_MAX] : [LOAD_EVENTS_MAX, LOAD_BYTES_MAX];
+    if (encoded === undefined || direction !== 'forwards' || wanted.last - wanted.first >= eventsMax) return null;
+    // Only records can be left out by their time.
+    if (loader.bundles === null || retention.maxAge !== null || retention.removedBefore > 0) return null;
+    const { retentions, erasures } = this.#parts;
+    const erased = erasures.forRead();
+    const areShown = (): boolean => retentions.known(streamId) === retention && erased.of(streamId) === null;
+    return areShown() ? loader.encoded(stream, wanted, bytesMax, areShown) : null;
+  }
+
+  async #appends(
+    { direction }: StreamLoad,
+    loader: RecordLoader,
+    stream: FoundStream,
+    wanted: Revisions,
+  ): Promise<StreamPart | null> {
     if (wanted.last - wanted.first >= LOAD_EVENTS_MAX) return null;
+    const { head } = stream;
+    const { lastRevision } = head;
     const view = this.#parts.view();
-    const loader = this.#parts.loader(wanted.first === 0 || wanted.last === lastRevision);
-    const items = await loader.ofStream({ streamId, head }, wanted, LOAD_BYTES_MAX);
+    const items = await loader.ofStream(stream, wanted, LOAD_BYTES_MAX);
     if (items === null) return null;
     const appends = await view.visible(recordsIn(items), head);
+    loader.bundles?.offer(appends);
     if (direction === 'backwards') return { lastRevision, appends: appends.toReversed() };
     // Events that turn out to be removed do not count towards the limit.
     const fallsShort = wanted.last < lastRevision && (appends[0]?.firstRevision ?? Infinity) > wanted.first;

@@ -36,6 +36,8 @@ import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
+import { BundleReads } from '../bundles/bundle-reads.ts';
+import type { Bundles } from '../bundles/bundles.ts';
 import { EventCache } from '../cache/event-cache.ts';
 import { RecentKeys } from '../cache/tables.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
@@ -64,7 +66,7 @@ import { locateRecord, readRevisions } from './read-stream.ts';
 import { TypeReads } from './type-reads.ts';
 import type { Retentions } from '../retentions.ts';
 import { itemWith, readHeads } from '../state-view.ts';
-import type { StateView } from '../state-view.ts';
+import type { FoundStream, StateView } from '../state-view.ts';
 import { visibleAppends, visibleBounds } from './visible-appends.ts';
 import type { RemovalView } from './visible-appends.ts';
 
@@ -84,6 +86,7 @@ export interface AppliedReader {
   /** The reader for lookups of small values. Concurrent lookups share a multi-get. */
   readonly reader: KeyValueReader;
   readonly indexReader: IndexReader;
+  readonly bundles?: Bundles | null;
   /** Set if another process may build the indexes. Such an engine cannot list its types. */
   readonly followsIndexes?: boolean;
   /** Set if the state gets only new events, and never copies old ones from another member. */
@@ -130,7 +133,7 @@ export class EventReads {
       ...memory,
       reader: this.loadReader,
       view: () => applied.view(),
-      loader: (mayEvict) => new RecordLoader(this.loadReader, this.#cache, mayEvict),
+      loader: (stream, mayEvict) => this.#streamLoader(this.loadReader, stream, mayEvict),
       untilVisible: (position) => applied.untilVisible(position),
       firstKept: (retention, lastRevision) => visibleFrom(retention, lastRevision, this.#nowMicros()).revision,
     });
@@ -232,18 +235,22 @@ export class EventReads {
     const kept = visibleFrom(retention, head.lastRevision, this.#nowMicros()).revision;
     const inherits = isSystemStream(streamId) && (await isInheritedAt(view, head.streamNumber));
     const first = inherits ? 0 : kept;
-    const loader = new RecordLoader(view.keyValue, this.#cache, from <= first || from >= head.lastRevision);
+    const loader = this.#streamLoader(view.keyValue, stream, from <= first || from >= head.lastRevision);
+    const shownOf = async (chunk: readonly StoredAppend[]): Promise<readonly StoredAppend[]> => {
+      const shown = await view.visible(chunk, head);
+      loader.bundles?.offer(shown);
+      return shown;
+    };
     if (direction === 'forwards') {
       const wanted = { first: Math.max(from, first), last: head.lastRevision };
-      for await (const chunk of readRevisions(view, loader, stream, wanted, true))
-        yield await view.visible(chunk, head);
+      for await (const chunk of readRevisions(view, loader, stream, wanted, true)) yield await shownOf(chunk);
       return;
     }
     if (from < first) return;
     let next = from;
     const wanted = { first, last: Math.min(from, head.lastRevision) };
     for await (const chunk of readRevisions(view, loader, stream, wanted, false)) {
-      const shown = await view.visible(chunk, head);
+      const shown = await shownOf(chunk);
       yield shown;
       next = (shown.at(-1)?.firstRevision ?? next + 1) - 1;
       // Removed events are the oldest ones, so only inherited ones are left before them.
@@ -363,6 +370,12 @@ export class EventReads {
       if (streamExists(defined(retentions[i], 'a retention for each stream'), lastRevision)) listed.push(stream);
     }
     return listed;
+  }
+
+  #streamLoader(reader: KeyValueReader, stream: FoundStream, mayEvict: boolean): RecordLoader {
+    const bundles = stream.streamId.startsWith(SYSTEM_PREFIX) ? null : (this.#applied.bundles ?? null);
+    const reads = bundles && new BundleReads(bundles, stream, this.#cache, this.loadReader);
+    return new RecordLoader(reader, this.#cache, mayEvict, reads);
   }
 
   #loaderFrom(view: StateView, from: number): RecordLoader {

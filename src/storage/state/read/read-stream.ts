@@ -16,17 +16,20 @@ import { StoredRecord } from '../../../record/record.ts';
 import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
 import { bytesOf } from '../load/load-records.ts';
-import type { RecordLoader, Revisions } from '../load/load-records.ts';
+import type { RecordLoader } from '../load/load-records.ts';
 import { decodeLocation } from '../values.ts';
 import type { RecordLocation } from '../values.ts';
+import { WINDOW_REVISIONS } from '../bundles/bundle.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { currentItems, itemsAt, rechecked } from '../state-view.ts';
-import type { FoundStream, StateView } from '../state-view.ts';
+import type { FoundStream, Revisions, StateView } from '../state-view.ts';
 
 /** A chunk beyond this size falls back to the slower read, which can divide it. */
 const CHUNK_BYTES_MAX = 2 * 1024 * 1024;
 /** A chunk holds only records, not their pages, so it may have many. */
 const CHUNK_REVISIONS_MAX = 1024;
+/** A chunk may be this many times as long as planned, which still fits. */
+const CHUNK_STRETCH_MAX = 1.75;
 
 /** An entry of the stream index. */
 export interface IndexedRecord extends RecordLocation {
@@ -71,8 +74,8 @@ export async function* readRevisions(
   const size = new ChunkSize(CHUNK_REVISIONS_MAX);
   for (let next = forwards ? first : last; first <= next && next <= last;) {
     const wanted = forwards
-      ? { first: next, last: Math.min(last, next + size.limit - 1) }
-      : { first: Math.max(first, next - size.limit + 1), last: next };
+      ? { first: next, last: Math.min(last, chunkEdge(next, size.limit) - 1) }
+      : { first: Math.max(first, chunkEdge(next + 1, -size.limit)), last: next };
     const items = (await loader.ofStream(stream, wanted, CHUNK_BYTES_MAX)) ?? [];
     const final = (forwards ? items : items.reverse()).at(-1);
     if (final === undefined) {
@@ -85,9 +88,16 @@ export async function* readRevisions(
     const records = recordsIn(items);
     yield records;
     if (!forwards && records.length < items.length) return;
-    size.learn(size.limit, bytesOf(items));
+    size.learn(wanted.last - wanted.first + 1, bytesOf(items));
     next = forwards ? final.firstRevision + final.count : final.firstRevision - 1;
   }
+}
+
+/** Returns a revision about `step` from `edge`. It prefers the edge of a window, which suits bundles. */
+function chunkEdge(edge: number, step: number): number {
+  const nearest = Math.round((edge + step) / WINDOW_REVISIONS) * WINDOW_REVISIONS;
+  const stretch = (nearest - edge) / step;
+  return stretch > 0 && stretch <= CHUNK_STRETCH_MAX ? nearest : edge + step;
 }
 
 /**

@@ -41,7 +41,17 @@ describe('the memory plan', () => {
     const { requests, responses, appends, subscriptions, replication, snapshots, idFilters, garbage } = plan;
     const { writeBuffer, calls, erasures, consumerGroups, semiSpace, windows } = plan;
     const events = [requests, responses, appends, subscriptions, consumerGroups, replication, plan.loads];
-    const shares = [...events, snapshots, idFilters, erasures, garbage, windows, plan.tableIndexes, plan.eventCache];
+    const shares = [
+      ...events,
+      snapshots,
+      idFilters,
+      plan.bundles,
+      erasures,
+      garbage,
+      windows,
+      plan.tableIndexes,
+      plan.eventCache,
+    ];
     const sum = shares.reduce((all, share) => all + share, WRITE_BUFFERS * writeBuffer + calls * CALL_BYTES);
     expect(AT_REST + sum + 2 * semiSpace).toBeLessThan(plan.total);
   });

@@ -14,8 +14,8 @@ export function freeBuffer({ buffer, byteLength }: ArrayBufferView): void {
 }
 
 /**
- * Like {@link freeBuffer}, for a Buffer that was allocated for its owner alone, perhaps with room to
- * spare. It leaves a small one to the garbage collector, because that may lie in Node's pool.
+ * Like {@link freeBuffer}, for a Buffer that was allocated for its owner alone, perhaps with room
+ * to spare. It leaves a small one to the garbage collector, because that may lie in Node's pool.
  */
 export function freeIfOwn({ buffer, byteLength }: ArrayBufferView): void {
   if (byteLength >= Buffer.poolSize >>> 1) (buffer as ArrayBuffer).transfer(0);

@@ -1,4 +1,5 @@
-// The last release would not erase a bundle. So none is written beside it, and it refuses a state with any.
+// The last release would not erase a bundle. So none is written beside it, and it refuses a state
+// with any.
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';

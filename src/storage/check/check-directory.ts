@@ -1,7 +1,7 @@
 /**
  * Verifies a data directory that no server has open: the checksums and order of the log, the
- * records and indexes of the state, the bundles, and that log and state belong together. Does not modify log or
- * state. Prints nothing.
+ * records and indexes of the state, the bundles, and that log and state belong together. Does not
+ * modify log or state. Prints nothing.
  */
 import { StoreError } from '../../domain/errors.ts';
 import { checkBundles } from './check-bundles.ts';

@@ -22,7 +22,9 @@ export class StoredFormat {
     return needed <= this.#known;
   }
 
-  /** Returns the format that a write must store for content that needs this one, or null for none. */
+  /**
+   * Returns the format that a write must store for content that needs this one, or null for none.
+   */
   async toWrite(needed: number): Promise<number | null> {
     // The key-value store may have raised the format further.
     this.#known = await readFormat(this.#keyValue);

@@ -8,7 +8,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GraveyarClient } from '../../../src/client/index.ts';
-import { withBundles } from '../../support/files-with.ts';
+import { withBundles } from '../../support/expand-bundles.ts';
 import type { Member } from '../member.ts';
 import { runMortalLoad, secretsIn } from './mortal-load.ts';
 import type { Secrets } from './mortal-load.ts';

@@ -9,7 +9,9 @@ import { eventually } from '../eventually.ts';
 import { filesWith } from '../files-with.ts';
 
 export const EVENTS = 12;
-/** Compression changes a text that repeats itself, so only a search that expands bundles finds it. */
+/**
+ * Compression changes a text that repeats itself, so only a search that expands bundles finds it.
+ */
 export const newSecret = (): string => randomBytes(3).toString('hex').repeat(8);
 
 /** Appends to the streams in turns. All events of a stream have its secret. */

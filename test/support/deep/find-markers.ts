@@ -9,7 +9,7 @@ import { Entries } from '../../../src/storage/indexes/entries.ts';
 import { hashValue } from '../../../src/storage/indexes/value-hashes.ts';
 import { isInfoLog } from '../../../src/storage/rocks/info-log.ts';
 import { INDEX_BLOCKS, indexBlockKey } from '../../../src/storage/state/keys.ts';
-import { withBundles } from '../files-with.ts';
+import { withBundles } from '../expand-bundles.ts';
 import { isBallast } from './ballast.ts';
 import { batchEntries, logRecords, tableEntries } from './rocks-files.ts';
 import type { RawEntry } from './rocks-files.ts';

@@ -11,7 +11,7 @@ import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.
 import { recordsOf } from '../../../src/storage/state/bundles/bundle.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { MemoryFileSystem } from '../disk/memory-file-system.ts';
-import { bundlesIn } from '../files-with.ts';
+import { bundlesIn } from '../expand-bundles.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { reclaimerOf } from '../store/state-twins.ts';

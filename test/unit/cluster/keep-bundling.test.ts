@@ -1,4 +1,5 @@
-// A member's bundles take at most a third of its state's size, and give way before its disk is full.
+// A member's bundles take at most a third of its state's size, and give way before its disk is
+// full.
 import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import { MiB } from '../../../src/lib/sizes.ts';

@@ -1,7 +1,7 @@
 /**
- * The files of the bundles. New bytes go to the newest file, and the oldest file goes as a whole, so
- * nothing is ever compacted. A file is named after the offset of its first byte. Must not know what
- * the bytes mean.
+ * The files of the bundles. New bytes go to the newest file, and the oldest file goes as a whole,
+ * so nothing is ever compacted. A file is named after the offset of its first byte. Must not know
+ * what the bytes mean.
  *
  * Invariants: changes reach the disk one at a time, in the order of the calls. After a failed
  * change, nothing is read, and every further change fails until {@link BundleFiles.clear} succeeds.
@@ -67,7 +67,9 @@ export class BundleFiles {
     this.end = end;
   }
 
-  /** Takes bytes for the next {@link flush}. They begin a new file if the newest one has this much. */
+  /**
+   * Takes bytes for the next {@link flush}. They begin a new file if the newest one has this much.
+   */
   append(stored: Uint8Array, fileMax: Pick<Segment, 'bytes' | 'bundles'>): void {
     let segment = this.#segments.at(-1);
     if (segment === undefined || segment.bytes >= fileMax.bytes || segment.bundles >= fileMax.bundles) {

@@ -20,7 +20,9 @@ export class BundleIndex {
   readonly capacity: number;
   /** The stream number, the first revision and the offset of each entry. */
   readonly #wide: Float64Array;
-  /** Its count, its two sizes, and the distance to the previous entry. A count of 0 means removed. */
+  /**
+   * Its count, its two sizes, and the distance to the previous entry. A count of 0 means removed.
+   */
   readonly #narrow: Uint32Array;
   /** The number of the newest entry with each hash. */
   readonly #buckets: Float64Array;

@@ -53,8 +53,8 @@ export class BundleReads {
 
   /**
    * Returns the wanted events as one message, or null if a bundle is gone. `others` are the records
-   * that the bundles lack. The message may have removed events, and content that waits for its erasure.
-   * `areShown` tells that it has neither, once all is fetched.
+   * that the bundles lack. The message may have removed events, and content that waits for its
+   * erasure. `areShown` tells that it has neither, once all is fetched.
    */
   events(
     fill: FillBudget,

@@ -50,7 +50,9 @@ const FILE_PART = 1 / 8;
 /** Reads spend at most this share of the time on new bundles, and can save up this much of it. */
 const TIME_PART = 0.04;
 const SAVED_MILLIS_MAX = 50;
-/** A bundle is written again when it can grow by this share. That bounds the bytes for each event. */
+/**
+ * A bundle is written again when it can grow by this share. That bounds the bytes for each event.
+ */
 const GROWTH_MIN = 1 / 8;
 /** New bundles wait this long, so that they share a write. They take this part of the memory. */
 const WRITE_MILLIS = 100;
@@ -58,7 +60,10 @@ const UNWRITTEN_PART = 1 / 16;
 const UNWRITTEN_BYTES_MAX = MiB;
 
 export class Bundles {
-  /** The position at which the idle pass goes on. It is kept here, because it lasts as long as they do. */
+  /**
+   * The position at which the idle pass goes on. It is kept here, because it lasts as long as they
+   * do.
+   */
   passed = 0;
   /** The number of reads of streams so far. */
   reads = 0;
@@ -85,8 +90,9 @@ export class Bundles {
   }
 
   /**
-   * Takes over the bundles of a clean stop, and deletes any others. Call it before the state changes.
-   * None is written before the first {@link limitTo}. Rejects with STORAGE_IO if it cannot delete them.
+   * Takes over the bundles of a clean stop, and deletes any others. Call it before the state
+   * changes. None is written before the first {@link limitTo}. Rejects with STORAGE_IO if it cannot
+   * delete them.
    */
   async open(): Promise<void> {
     const isResumed = await this.#resume().catch(this.#parts.failed);
@@ -253,7 +259,9 @@ export class Bundles {
     }
   }
 
-  /** None is written until the next {@link limitTo}, so a lasting failure is not repeated at once. */
+  /**
+   * None is written until the next {@link limitTo}, so a lasting failure is not repeated at once.
+   */
   #clear(): Promise<void> {
     this.#bytesMax = 0;
     this.#index.dropBelow(Infinity);

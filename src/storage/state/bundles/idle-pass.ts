@@ -21,7 +21,10 @@ export const IDLE_MILLIS = 10_000;
 export const IDLE_RATE = 20;
 /** It works this long, and then pauses as long as it has worked. */
 const STEP_MILLIS = 20;
-/** It goes back this many events for each bundle that there can be. Older ones would only be dropped. */
+/**
+ * It goes back this many events for each bundle that there can be. Older ones would only be
+ * dropped.
+ */
 const EVENTS_PER_BUNDLE = 32;
 
 /** Works until the signal is aborted, and then rejects with its reason. */

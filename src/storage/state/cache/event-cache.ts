@@ -1,12 +1,12 @@
 /**
- * The cache of events. It finds records by stream and revision, pages by position, bundles, and the lists of
- * pages that scans of a type or tag have found. Must not know heads or retentions: each read works
- * out anew which events it may show.
+ * The cache of events. It finds records by stream and revision, pages by position, bundles, and the
+ * lists of pages that scans of a type or tag have found. Must not know heads or retentions: each
+ * read works out anew which events it may show.
  *
- * Invariants: what it returns is a copy, except for bundles, and has no content that an erasure has taken out of the
- * engine. For that, each record and page has an *erasure epoch*: the value of `Erasures.through`
- * before it was fetched. Reads leave out the content of pending erasures themselves, as they do for
- * what the engine returns.
+ * Invariants: what it returns is a copy, except for bundles, and has no content that an erasure has
+ * taken out of the engine. For that, each record and page has an *erasure epoch*: the value of
+ * `Erasures.through` before it was fetched. Reads leave out the content of pending erasures
+ * themselves, as they do for what the engine returns.
  */
 import { Buffer } from 'node:buffer';
 import { readU32, readU64, writeU64 } from '../../../lib/big-endian.ts';

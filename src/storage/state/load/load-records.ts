@@ -1,6 +1,7 @@
 /**
  * Fetches the scattered records of one read, for loads and for the chunks of streaming reads. The
- * cache and the bundles answer what they can. The other pages are fetched together, and offered to the cache.
+ * cache and the bundles answer what they can. The other pages are fetched together, and offered to
+ * the cache.
  *
  * It handles only the common case. A large record, a page that is being reclaimed, and damage give
  * null: the reads in `../read` tell them apart.
@@ -90,8 +91,9 @@ export class RecordLoader {
   }
 
   /**
-   * Returns the events with these revisions as one message. Returns null unless bundles have all but
-   * a short load of them, and if the bundles exceed `bytesMax`. See `BundleReads.events` for `areShown`.
+   * Returns the events with these revisions as one message. Returns null unless bundles have all
+   * but a short load of them, and if the bundles exceed `bytesMax`. See `BundleReads.events` for
+   * `areShown`.
    */
   async encoded(
     stream: FoundStream,

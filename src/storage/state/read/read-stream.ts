@@ -93,7 +93,10 @@ export async function* readRevisions(
   }
 }
 
-/** Returns a revision about `step` from `edge`. It prefers the edge of a window, which suits bundles. */
+/**
+ * Returns a revision about `step` from `edge`. It prefers the edge of a window, which suits
+ * bundles.
+ */
 function chunkEdge(edge: number, step: number): number {
   const nearest = Math.round((edge + step) / WINDOW_REVISIONS) * WINDOW_REVISIONS;
   const stretch = (nearest - edge) / step;

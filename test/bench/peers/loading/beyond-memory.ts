@@ -20,7 +20,9 @@ import { fillPostgres } from './their-loads.ts';
 const DATA_BYTES = 3_900;
 const STREAMS = Math.ceil((10 * SERVER_MEMORY_MIB * MiB) / DATA_BYTES / ORDER_EVENTS);
 
-/** Returns a list of the shop's events. Each is new, so that it compresses no better than they do. */
+/**
+ * Returns a list of the shop's events. Each is new, so that it compresses no better than they do.
+ */
 function largeData(): string {
   const list = JSON.stringify(Array.from({ length: DATA_BYTES / 260 }, () => shopEvent('', 0, '').data));
   return list.padEnd(DATA_BYTES);

@@ -33,7 +33,10 @@ export const tagsOf = (order: number): string[] => [`tenant:${order % TENANTS}`,
 
 /** Warm reads choose among this share of the streams, which the default cache can hold. */
 export const WARM_SHARE = 1 / 20;
-/** Of five orders, commands lengthen the first, the last has {@link lateEvents}, and reads have the others. */
+/**
+ * Of five orders, commands lengthen the first, the last has {@link lateEvents}, and reads have the
+ * others.
+ */
 export const anyOrderOfCommands = (): number => 5 * randomInt(Math.floor(size.streams / 5));
 export const anyOrder = (share: number): number =>
   5 * randomInt(Math.floor((share * size.streams) / 5)) + randomInt(1, 4);
@@ -66,7 +69,9 @@ export function* shopEvents(): Generator<readonly ShopEvent[]> {
   }
 }
 
-/** Returns two more events for every fifth order. They come after our store has bundled its streams. */
+/**
+ * Returns two more events for every fifth order. They come after our store has bundled its streams.
+ */
 export function lateEvents(): ShopEvent[] {
   const orders = Array.from({ length: Math.floor(size.streams / 5) }, (_, n) => 5 * n + 4);
   return [0, 1].flatMap((n) => orders.map((order) => shopEvent(`order-${order}`, ORDER_EVENTS + n, 'noted')));

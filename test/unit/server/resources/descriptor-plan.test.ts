@@ -10,12 +10,13 @@ describe('the plan for file descriptors', () => {
   it('gives clients the descriptors that storage does not need', () => {
     expect(planDescriptors(1_048_576, needs)).toMatchObject({ clients: 10_000, metrics: 256, peers: 0 });
     expect(planDescriptors(1_024, { ...needs, hasPeers: true })).toEqual({
-      tables: 216,
+      tables: 200,
+      bundles: 16,
       clients: 651,
       metrics: 32,
       peers: 64,
     });
-    expect(planDescriptors(128, needs)).toEqual({ tables: 20, clients: 39, metrics: 8, peers: 0 });
+    expect(planDescriptors(128, needs)).toEqual({ tables: 20, bundles: 0, clients: 39, metrics: 8, peers: 0 });
   });
 
   it('reports the required number when there are too few, and that number is sufficient', () => {

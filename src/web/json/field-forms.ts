@@ -107,7 +107,7 @@ function findForm({ message, enum: values, scalar, name }: DescField): Form | De
   if (values !== undefined) return wordForm(values);
   if (message === undefined) {
     const form = defined(SCALARS[scalar], `a JSON form for the field ${name}`);
-    return form === long && name.endsWith('_at') ? micros : form;
+    return (form === long || form === signedLong) && name.endsWith('_at') ? micros : form;
   }
   if (message.typeName === 'google.protobuf.Timestamp') return timestamp;
   if (CHOICES.has(message.name)) return choiceForm(message);

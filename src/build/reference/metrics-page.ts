@@ -32,6 +32,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   store_apply_backlog_bytes: 'Size of the committed log entries that wait to be applied.',
   store_bundle_bytes: 'Size of the bundles on the disk.',
   store_bundle_memory_bytes: 'Memory of the index of the bundles, and of those that wait to be written.',
+  store_bundle_pass_position: 'The member has bundled the streams of the events below this position while it was idle.',
   store_bundle_reads_total: 'Bundles that were read from the disk.',
   store_commit_index: 'Index of the last Raft log entry that this member knows to be committed.',
   store_erasure_bytes: 'Memory of the erasures that are not yet carried out.',

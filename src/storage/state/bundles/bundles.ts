@@ -135,6 +135,7 @@ export class Bundles {
     return [
       ['bundle_bytes', this.bytes],
       ['bundle_memory_bytes', this.#index.size * INDEX_ENTRY_BYTES + this.#files.unwrittenBytes],
+      ['bundle_pass_position', this.passed],
       ['bundle_reads_total', this.#loaded],
     ];
   }

@@ -51,11 +51,11 @@ const fillShop = fillOurs((session) => appendAll(session, shopEvents()));
 export async function bundleAll(directory: string): Promise<void> {
   const server = await startServerProcess({ dataDirectory: join(directory, 'data') });
   try {
-    let [before, bytes] = [0, 0];
-    while (bytes === 0 || bytes !== before) {
-      await pause(2 * IDLE_MILLIS);
-      [before, bytes] = [bytes, await metricOf(server, 'store_bundle_bytes')];
-      console.error(`the bundles have ${bytes} bytes`);
+    const end = await metricOf(server, 'store_applied_events');
+    for (let passed = 0; passed < end;) {
+      await pause(IDLE_MILLIS);
+      passed = await metricOf(server, 'store_bundle_pass_position');
+      console.error(`bundling: ${passed} of ${end} events, ${await metricOf(server, 'store_bundle_bytes')} bytes`);
     }
   } finally {
     await server.stop();

@@ -85,6 +85,8 @@ export interface AllRead {
  */
 export interface EventBatch {
   readonly wire: Uint8Array;
+  /** Nothing else refers to `wire`, so the receiver may pass it to `freeIfOwn`. */
+  readonly isOwn?: true;
   /** The number of events. It is at least 1, unless the batch has `progress` or `examined`. */
   readonly count: number;
   /** Revision and position of the batch's last event. */

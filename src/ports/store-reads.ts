@@ -70,6 +70,8 @@ export interface StreamLoad {
 /** Exactly the events that a load asked for, as a ReadResponse message. */
 export interface EncodedEvents {
   readonly wire: Uint8Array;
+  /** Nothing else refers to `wire`. */
+  readonly isOwn: true;
   readonly count: number;
   readonly lastRevision: number;
   readonly lastPosition: number;

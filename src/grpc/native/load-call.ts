@@ -10,8 +10,9 @@ import { notServing } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { oncePerTurn } from '../../lib/clock.ts';
+import { freeIfOwn } from '../../lib/free-buffer.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
-import { encodeLoadAnswers, failedAnswer, loadedAnswer } from '../../wire/lists/loads.ts';
+import { contentBytes, encodeLoadAnswers, failedAnswer, loadedAnswer } from '../../wire/lists/loads.ts';
 import type { EncodedAnswer } from '../../wire/lists/loads.ts';
 import { LIST_ITEMS_MAX } from '../../wire/lists/requests.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
@@ -21,7 +22,7 @@ import type { ServedCall } from '../calls/identified-call.ts';
 import { RequestStreamCall } from '../calls/request-stream-call.ts';
 import { readAllRequest, readLoads, readStreamRequest } from './read-request.ts';
 import type { ListedLoad } from './read-request.ts';
-import { withStore } from './store-identity.ts';
+import { storeField } from './store-identity.ts';
 
 const LOADS_MAX = LIST_ITEMS_MAX;
 /**
@@ -39,6 +40,8 @@ export class LoadCall extends RequestStreamCall {
     this.#sendAnswers();
   });
   #ready: EncodedAnswer[] = [];
+  /** The events of ready answers that nothing else refers to. */
+  readonly #own: Uint8Array[] = [];
   #readyBytes = 0;
   #unsentBytes = 0;
   /** Loads whose answers the transport has not accepted. */
@@ -100,11 +103,11 @@ export class LoadCall extends RequestStreamCall {
         loaded = read.reportsPosition === true ? null : await pipeline.loadAll(read, this.signal);
       } else throw invalidArgument('read', 'has no field set', 'stream or all');
       const batch = loaded?.batch ?? null;
-      const response = batch === null ? NO_EVENTS : withStore(batch.wire, pipeline.identity);
-      const events = loaded === null ? null : response;
-      const fits = events !== null && this.#unsentBytes + events.length <= UNSENT_BYTES_MAX;
+      answer = loadedAnswer(correlationId, batch === null ? [] : [batch.wire, storeField(pipeline.identity)]);
+      if (batch?.isOwn === true) this.#own.push(batch.wire);
+      const fits = loaded !== null && this.#unsentBytes + contentBytes(answer) <= UNSENT_BYTES_MAX;
       if (fits) observer.sharedLoadFinished(0, clock.monotonicMillis() - startedAt);
-      answer = loadedAnswer(correlationId, fits ? events : null);
+      else answer = loadedAnswer(correlationId, null);
     } catch (error) {
       if (this.ended) {
         this.fail(error);
@@ -115,8 +118,8 @@ export class LoadCall extends RequestStreamCall {
       answer = failedAnswer(correlationId, { code, message, status: asBuffer(status) });
     }
     this.#ready.push(answer);
-    this.#readyBytes += answer.content.length;
-    this.#unsentBytes += answer.content.length;
+    this.#readyBytes += contentBytes(answer);
+    this.#unsentBytes += contentBytes(answer);
     if (this.#readyBytes >= MESSAGE_BYTES) this.#sendAnswers();
     else this.#sendSoon();
   }
@@ -126,13 +129,16 @@ export class LoadCall extends RequestStreamCall {
     const bytes = this.#readyBytes;
     if (count === 0) return;
     const message = encodeLoadAnswers(this.#ready);
+    // Long answers leave so much garbage outside the heap that they would cause full collections.
+    for (const wire of this.#own.splice(0)) freeIfOwn(wire);
     this.#ready = [];
     this.#readyBytes = 0;
-    this.send(message, () => {
+    const sent = (): void => {
       this.#inFlight -= count;
       this.#unsentBytes -= bytes;
       this.#advance();
-    });
+    };
+    this.send(message, sent, true);
   }
 
   #close(error: StoreError | null): void {

@@ -30,11 +30,16 @@ let encoded: { readonly store: StoreIdentity; readonly field: Uint8Array } | nul
 
 /** Returns a copy of a ReadResponse message that also names the store. */
 export function withStore(response: Uint8Array, store: StoreIdentity | null): Uint8Array {
-  if (store === null) return response;
+  return store === null ? response : Buffer.concat([response, storeField(store)]);
+}
+
+/** Returns the field of a ReadResponse that names the store. */
+export function storeField(store: StoreIdentity | null): Uint8Array {
+  if (store === null) return new Uint8Array(0);
   if (encoded === null || !isSameStore(encoded.store, store)) {
     encoded = { store, field: ReadResponse.encode({ events: [], store }).finish() };
   }
-  return Buffer.concat([response, encoded.field]);
+  return encoded.field;
 }
 
 /** Yields the ReadResponse messages of a read. The first one names the store. */

@@ -3,9 +3,11 @@
  * once and decoded only by their reader. Knows the field numbers of LoadResponse
  * (event_store.proto); a test compares the results with the generated code.
  */
+import { fieldLength, writeHead } from '../../lib/protobuf/write-fields.ts';
+import { varintLength } from '../../lib/varint.ts';
 import { AppendFailure } from '../gen/graveyar/v1/event_store.ts';
+import { PREFIX_BYTES } from '../message-prefix.ts';
 import { RequestReader, skip } from '../request-reader.ts';
-import { encodeList } from './requests.ts';
 
 /**
  * A serialized ReadResponse with all events of a read. Null means that the read needs a call of its
@@ -29,30 +31,47 @@ const CORRELATION_ID = 0x08;
 const EVENTS = 0x12;
 const FAILURE = 0x1a;
 const TOO_LONG = 0x22;
-const NO_BYTES = new Uint8Array(0);
 
 /** An answer whose result is encoded. */
 export interface EncodedAnswer {
   readonly correlationId: number;
   readonly tag: number;
-  readonly content: Uint8Array;
+  /** The parts are joined only in the message, which saves a copy of the events. */
+  readonly content: readonly Uint8Array[];
 }
 
 /** Returns the answer with these events, or the advice to use another call. */
-export function loadedAnswer(correlationId: number, loaded: LoadedResponse): EncodedAnswer {
-  return { correlationId, tag: loaded === null ? TOO_LONG : EVENTS, content: loaded ?? NO_BYTES };
+export function loadedAnswer(correlationId: number, loaded: readonly Uint8Array[] | null): EncodedAnswer {
+  return { correlationId, tag: loaded === null ? TOO_LONG : EVENTS, content: loaded ?? [] };
 }
 
 /** Returns the answer to a load that failed. */
 export function failedAnswer(correlationId: number, failure: AppendFailure): EncodedAnswer {
-  return { correlationId, tag: FAILURE, content: AppendFailure.encode(failure).finish() };
+  return { correlationId, tag: FAILURE, content: [AppendFailure.encode(failure).finish()] };
 }
 
-/** Returns the LoadResponse message with these answers. */
+/** Returns the size of the answer's result. */
+export function contentBytes({ content }: EncodedAnswer): number {
+  return content.reduce((sum, { length }) => sum + length, 0);
+}
+
+/** Returns the LoadResponse message with these answers, after its gRPC prefix. */
 export function encodeLoadAnswers(answers: readonly EncodedAnswer[]): Buffer {
-  // The answers have the layout of a list of requests.
-  const items = answers.map(({ correlationId, content, tag }) => ({ correlationId, request: content, tag }));
-  return encodeList(items, ANSWERS);
+  const lengthOf = (answer: EncodedAnswer): number =>
+    1 + varintLength(answer.correlationId) + fieldLength(contentBytes(answer));
+  const length = answers.reduce((sum, answer) => sum + fieldLength(lengthOf(answer)), 0);
+  const framed = Buffer.allocUnsafe(PREFIX_BYTES + length);
+  let at = framed.writeUInt32BE(length, framed.writeUInt8(0));
+  for (const answer of answers) {
+    at = writeHead(framed, at, ANSWERS, lengthOf(answer));
+    at = writeHead(framed, at, CORRELATION_ID, answer.correlationId);
+    at = writeHead(framed, at, answer.tag, contentBytes(answer));
+    for (const part of answer.content) {
+      framed.set(part, at);
+      at += part.length;
+    }
+  }
+  return framed;
 }
 
 /** Returns the answers of a LoadResponse message, with views into it. Throws when it is invalid. */

@@ -41,13 +41,13 @@ export function* messagesOf(requests: Iterable<ListedRequest>): Generator<Buffer
   if (list.length > 0) yield encodeList(list);
 }
 
-/** Returns the message with these items as its field `listTag`, in a buffer of its own. */
-export function encodeList(items: readonly ListedRequest[], listTag: number = LIST.items): Buffer {
+/** Returns the message with these items, in a buffer of its own. */
+export function encodeList(items: readonly ListedRequest[]): Buffer {
   let length = 0;
   for (const item of items) length += fieldLength(itemLength(item));
   const target = Buffer.allocUnsafe(length);
   let at = 0;
-  for (const item of items) at = writeItem(target, writeHead(target, at, listTag, itemLength(item)), item);
+  for (const item of items) at = writeItem(target, writeHead(target, at, LIST.items, itemLength(item)), item);
   return target;
 }
 

@@ -77,7 +77,13 @@ export class BundleReads {
       this.#offerOthers(places, bundles, others);
       const wire = Buffer.concat(parts.map((part) => part.wire));
       const { first, last } = wanted;
-      return { wire, count: last - first + 1, lastRevision: last, lastPosition: parts.at(-1)?.lastPosition ?? 0 };
+      return {
+        wire,
+        isOwn: true,
+        count: last - first + 1,
+        lastRevision: last,
+        lastPosition: parts.at(-1)?.lastPosition ?? 0,
+      };
     });
   }
 

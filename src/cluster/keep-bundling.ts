@@ -4,6 +4,7 @@
  */
 import { BUNDLE_LEVEL } from '../domain/feature-level.ts';
 import type { Clock } from '../lib/clock.ts';
+import { MiB } from '../lib/sizes.ts';
 import { bundleWhileIdle } from '../storage/state/bundles/idle-pass.ts';
 import type { EventState } from '../storage/state/event-state.ts';
 import { ALL_KEYS } from '../storage/state/keys.ts';
@@ -24,6 +25,8 @@ export interface KeepBundlingParts extends FeatureSupportParts {
 const STATE_FACTOR = 3;
 /** They leave this many reserves free. That is more than indexes need to be built. */
 const RESERVES = 3;
+/** They also give way if the reserve is turned off. */
+const FREE_BYTES_MIN = 256 * MiB;
 const SIZE_MILLIS = 1_000;
 const RETRY_MILLIS = 60_000;
 
@@ -42,7 +45,7 @@ export async function keepBundling(parts: KeepBundlingParts, signal: AbortSignal
   };
   const measured = (): void => {
     const { freeBytes = Infinity, reserveBytes = 0 } = disk.report ?? {};
-    room = bundles.bytes + freeBytes - RESERVES * reserveBytes;
+    room = bundles.bytes + freeBytes - Math.max(FREE_BYTES_MIN, RESERVES * reserveBytes);
     limit();
   };
   measured();

@@ -70,6 +70,7 @@ const LONG_TASKS = [
   ['ReclaimingBehind', 'store_reclaim_lag_seconds', '43201x90', 'snapshot_advancing', '1x90', '0x90'],
   ['DiskFillingUp', 'disk_free_bytes', '1000-1x90', 'snapshot_advancing', '1x90', '1x5 0x85'],
   ['DiskFillingUp', 'disk_free_bytes', '1000-20x20 600x70', 'snapshot_advancing', '1x20 0x70', '0x90'],
+  ['DiskFillingUp', 'disk_free_bytes', '1000-1x90', 'store_bundle_bytes', '0+1x90', '9x90'],
   ['ArchiveBehind', 'archive_oldest_unarchived_seconds', '61x90', 'archive_catch_up_seconds', '9x90', '9x70 0x20'],
   ['ArchiveBehind', 'archive_oldest_unarchived_seconds', '61x90', 'snapshot_advancing', '1x90', '0x90'],
   ['ArchiveBehind', 'archive_failing', '1x90', 'snapshot_advancing', '1x90', '0x90'],

@@ -2,7 +2,8 @@
  * Measures the members of a soak. It first waits until they have erased, pruned and reclaimed what
  * the load has removed, so that a sample does not depend on the speed of the machine.
  */
-import { globSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { globSync, readFileSync, statSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { eventually } from '../support/eventually.ts';
 import { nth } from '../support/nth.ts';
@@ -37,7 +38,7 @@ export async function measure(cluster: SoakCluster, erasure: number): Promise<Si
     heap: memory('heapUsed'),
     buffers: memory('arrayBuffers'),
     resident: memory('rss'),
-    descriptors: sum(nodes.map((node) => readdirSync(procFile(node, 'fd')).length)),
+    descriptors: sum(nodes.map((node) => descriptorsOf(node))),
     // A histogram counts once, and so does a series that several members have.
     series: new Set(metrics.join('\n').match(/^(?!\w+_(bucket|sum)\b)graveyar_.*(?= )/gm)).size,
   };
@@ -83,6 +84,12 @@ function bytesBelow(directory: string): number {
   const paths = globSync(`${directory}/**`).filter((path) => path !== `${directory}/reserve`);
   const files = paths.map((path) => statSync(path, { throwIfNoEntry: false }));
   return sum(files.map((stats) => (stats?.isFile() === true ? Math.min(stats.size, 512 * stats.blocks) : 0)));
+}
+
+/** Bundles take more files until they reach their limit. A deleted file has another ending. */
+function descriptorsOf(node: ClusterNode): number {
+  const listing = spawnSync('ls', ['-l', procFile(node, 'fd')], { encoding: 'utf8' }).stdout;
+  return listing.split('\n').filter((line) => line.includes(' -> ') && !line.endsWith('.zst')).length;
 }
 
 function procFile(node: ClusterNode, name: string): string {

@@ -56,12 +56,15 @@ groups:
       - alert: GraveyarDiskFillingUp
         # The growth during a snapshot does not go on, so after one only the last half hour counts.
         # A function of a range also has a value for a pod that is gone, which the plain series has not.
+        # The space of bundles counts as free, because they give way.
         expr: >-
           predict_linear(graveyar_disk_free_bytes{job="graveyar"}[6h], 24 * 3600) < 0
           and graveyar_disk_free_bytes{job="graveyar"}
           unless graveyar_snapshot_advancing{job="graveyar"} == 1
           unless (max_over_time(graveyar_snapshot_advancing{job="graveyar"}[6h]) == 1
           and predict_linear(graveyar_disk_free_bytes{job="graveyar"}[30m], 24 * 3600) >= 0)
+          unless predict_linear(graveyar_disk_free_bytes{job="graveyar"}[6h], 24 * 3600)
+          + predict_linear(graveyar_store_bundle_bytes{job="graveyar"}[6h], 24 * 3600) >= 0
         for: 1h
         labels: { severity: warning }
         annotations:

@@ -2,6 +2,7 @@
  * Users, roles and tokens. Any member can answer. All methods but `changePassword` need the action
  * `users`.
  */
+import { randomUUID } from 'node:crypto';
 import { AccessService } from '../wire/gen/graveyar/v1/access.ts';
 import type {
   ChangePasswordRequest,
@@ -23,6 +24,8 @@ export interface User {
   readonly hasPassword: boolean;
   /** It is set only if the user is disabled. */
   readonly disabled?: boolean | undefined;
+  /** See {@link VersionOptions}. */
+  readonly version?: string | undefined;
 }
 
 /** Allows actions on streams. */
@@ -43,6 +46,8 @@ export interface Role {
   readonly grants: readonly Grant[];
   /** A built-in role cannot be changed. */
   readonly builtIn: boolean;
+  /** See {@link VersionOptions}. A built-in role has none. */
+  readonly version?: string | undefined;
 }
 
 /** A list of the default ACL. */
@@ -68,8 +73,17 @@ export interface NewToken extends Token {
   readonly secret: string;
 }
 
+/** Options of the changes of users and roles. */
+export interface VersionOptions extends CallOptions {
+  /**
+   * The `version` of the user or role as you have listed it, or `none` to create one. If it has
+   * another, the call changes nothing, and rejects with WrongExpectedVersionError.
+   */
+  readonly expectedVersion?: string | undefined;
+}
+
 /** Options of {@link AccessClient.setUser}. What is missing stays as it is. */
-export interface SetUserOptions extends CallOptions {
+export interface SetUserOptions extends VersionOptions {
   readonly password?: string;
   readonly roles?: readonly string[];
 }
@@ -92,13 +106,14 @@ export class AccessClient {
 
   /** Creates a user, or changes its password and roles. New roles must exist. */
   async setUser(name: string, options: SetUserOptions = {}): Promise<void> {
-    const call = callOf(options, ['password', 'roles']);
+    const [call, seen] = versioned(name, options, ['password', 'roles']);
     const request: SetUserRequest = {
       name: checkText(name, 'name'),
       password: options.password === undefined ? undefined : checkSecret(options.password, 'password'),
       roles: options.roles === undefined ? undefined : { names: checkList(options.roles, 'roles', checkText) },
     };
-    await this.#caller.call(AccessService.setUser, request, call);
+    if (seen === null) await this.#caller.call(AccessService.setUser, request, call);
+    else await this.#caller.call(AccessService.changeUser, { ...request, ...seen }, call);
   }
 
   /**
@@ -122,18 +137,29 @@ export class AccessClient {
   }
 
   /** Refuses all credentials of a user, and ends its running calls. */
-  async disableUser(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#caller.call(AccessService.disableUser, { name: checkText(name, 'name') }, options);
+  disableUser(name: string, options: VersionOptions = {}): Promise<void> {
+    return this.#changeUser(AccessService.disableUser, name, { disabled: true }, options);
   }
 
   /** Lets a disabled user work again, with the password, roles and tokens that it has kept. */
-  async enableUser(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#caller.call(AccessService.enableUser, { name: checkText(name, 'name') }, options);
+  enableUser(name: string, options: VersionOptions = {}): Promise<void> {
+    return this.#changeUser(AccessService.enableUser, name, { disabled: false }, options);
   }
 
   /** Removes a user, and revokes its tokens. */
-  async removeUser(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#caller.call(AccessService.removeUser, { name: checkText(name, 'name') }, options);
+  removeUser(name: string, options: VersionOptions = {}): Promise<void> {
+    return this.#changeUser(AccessService.removeUser, name, { remove: true }, options);
+  }
+
+  async #changeUser(
+    plain: (typeof AccessService)['disableUser' | 'enableUser' | 'removeUser'],
+    name: string,
+    change: { readonly disabled: boolean } | { readonly remove: true },
+    options: VersionOptions,
+  ): Promise<void> {
+    const [call, seen] = versioned(name, options);
+    if (seen === null) await this.#caller.call(plain, { name: checkText(name, 'name') }, call);
+    else await this.#caller.call(AccessService.changeUser, { ...seen, ...change, roles: undefined }, call);
   }
 
   /** All users, sorted by name. */
@@ -158,14 +184,18 @@ export class AccessClient {
   }
 
   /** Creates a role, or replaces its grants. */
-  async setRole(name: string, grants: readonly Grant[], options: CallOptions = {}): Promise<void> {
+  async setRole(name: string, grants: readonly Grant[], options: VersionOptions = {}): Promise<void> {
+    const [call, seen] = versioned(name, options);
     const request = { name: checkText(name, 'name'), grants: checkList(grants, 'grants', grantMessage) };
-    await this.#caller.call(AccessService.setRole, request, options);
+    if (seen === null) await this.#caller.call(AccessService.setRole, request, call);
+    else await this.#caller.call(AccessService.changeRole, { ...request, ...seen }, call);
   }
 
   /** Removes a role. Its holders lose what it grants. */
-  async removeRole(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#caller.call(AccessService.removeRole, { name: checkText(name, 'name') }, options);
+  async removeRole(name: string, options: VersionOptions = {}): Promise<void> {
+    const [call, seen] = versioned(name, options);
+    if (seen === null) await this.#caller.call(AccessService.removeRole, { name: checkText(name, 'name') }, call);
+    else await this.#caller.call(AccessService.changeRole, { ...seen, grants: [], remove: true }, call);
   }
 
   /** All roles, the built-in ones first. */
@@ -218,6 +248,19 @@ export class AccessClient {
   async tokens(options: CallOptions = {}): Promise<readonly Token[]> {
     return (await this.#caller.call(AccessService.listTokens, {}, options)).tokens.map(tokenOf);
   }
+}
+
+/** Splits the options into those of the call, and the fields that carry the version, if any. */
+function versioned(
+  name: string,
+  options: SetUserOptions,
+  others: readonly ('password' | 'roles')[] = [],
+): [CallOptions, { name: string; expectedVersion: string; id: string } | null] {
+  const call = callOf(options, [...others, 'expectedVersion']);
+  // A leader of 0.8.0 lists no versions, and an undefined one must not switch the check off.
+  if (!('expectedVersion' in options)) return [call, null];
+  const expectedVersion = checkText(options.expectedVersion, 'expectedVersion');
+  return [call, { name: checkText(name, 'name'), expectedVersion, id: randomUUID() }];
 }
 
 function grantMessage(grant: unknown, field: string): { actions: string[]; streams: string } {

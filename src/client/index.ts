@@ -15,6 +15,7 @@ export type {
   NewToken,
   Role,
   SetUserOptions,
+  VersionOptions,
   Token,
   TokenOptions,
   User,

@@ -16,6 +16,7 @@ export class AccessDirectory {
   readonly #users = new Map<string, StoredUser>();
   readonly #passwordTimes = new Map<string, number>();
   readonly #accounts = new Map<string, string>();
+  readonly #versions = { user: new Map<string, string>(), role: new Map<string, string>() };
   readonly #roles = new Map<string, StoredRole>(BUILT_IN_ROLES.map((role) => [role.name, role]));
   readonly #tokens = new Map<string, StoredToken>();
   readonly #tokensByHash = new Map<string, StoredToken>();
@@ -76,6 +77,11 @@ export class AccessDirectory {
     return this.#accounts.get(name) ?? null;
   }
 
+  /** The id of the event that last set the user or role, if that exists and is not built in. */
+  versionOf(kind: 'user' | 'role', name: string): string | undefined {
+    return this.#versions[kind].get(name);
+  }
+
   token(id: string): StoredToken | null {
     return this.#tokens.get(id) ?? null;
   }
@@ -111,17 +117,22 @@ export class AccessDirectory {
           this.#passwordTimes.set(value.name, createdAt);
         if (!this.#users.has(value.name)) this.#accounts.set(value.name, eventId);
         this.#users.set(value.name, value);
+        this.#versions.user.set(value.name, eventId);
         break;
       case 'user-removed':
         this.#users.delete(value.name);
+        this.#versions.user.delete(value.name);
         this.#accounts.delete(value.name);
         this.#passwordTimes.delete(value.name);
         break;
       case 'role':
-        if (!isBuiltIn(value.name)) this.#roles.set(value.name, value);
+        if (isBuiltIn(value.name)) break;
+        this.#roles.set(value.name, value);
+        this.#versions.role.set(value.name, eventId);
         break;
       case 'role-removed':
         if (!isBuiltIn(value.name)) this.#roles.delete(value.name);
+        this.#versions.role.delete(value.name);
         break;
       case 'role-defaults':
         this.#defaults = changedDefaults(this.#defaults, value);

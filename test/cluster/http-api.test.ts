@@ -40,10 +40,18 @@ async function useStreams(api: ApiClient): Promise<void> {
 }
 
 async function useAccounts(api: ApiClient): Promise<void> {
+  await api.ok('PATCH /roles/orders', { expectedVersion: 'none' });
+  await api.ok('PATCH /users/ann', { expectedVersion: 'none' });
+  expect(await api.failure('PATCH /users/ann', { expectedVersion: 'none' })).toMatch(/^409 WRONG_EXPECTED_VERSION/);
+  expect(await api.failure('PATCH /users/ann', { expectedVersion: 'none', remove: true, roles: [] })).toMatch(
+    /^400.*remove/,
+  );
   await api.ok('PUT /roles/orders', { grants: [{ actions: ['read'], streams: 'orders-*' }] });
   await api.ok('PUT /users/ann', { password: 'first password', roles: ['orders'] });
   await api.ok('POST /password', { name: 'ann', currentPassword: 'first password', newPassword: 'second password' });
-  expect((await api.ok('GET /users'))['users']).toContainEqual({ name: 'ann', roles: ['orders'], hasPassword: true });
+  expect((await api.ok('GET /users'))['users']).toContainEqual(
+    expect.objectContaining({ name: 'ann', roles: ['orders'], hasPassword: true }),
+  );
   expect((await api.send('GET /roles')).text).toContain('orders-*');
   const { secret, token } = await api.ok<{ secret: string; token: { id: string } }>('POST /tokens', { user: 'ann' });
   const ann = api.with({ authorization: `Bearer ${secret}` });

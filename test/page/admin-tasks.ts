@@ -132,7 +132,9 @@ export const ADMIN_TASKS: Tasks = {
     await page.getByRole('dialog').waitFor({ state: 'detached' });
     await visitor.row('monitor').waitFor();
     await visitor.inspect();
-    expect(await access.users()).toContainEqual({ name: 'ben', roles: ['monitor', 'billing'], hasPassword: true });
+    expect(await access.users()).toContainEqual(
+      expect.objectContaining({ name: 'ben', roles: ['monitor', 'billing'], hasPassword: true }),
+    );
 
     await visitor.follow('Tokens');
     await visitor.press('New token');

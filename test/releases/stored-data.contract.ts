@@ -141,7 +141,9 @@ async function restoredFrom(from: string[]): Promise<{ events: unknown; users: u
 }
 
 async function contentOf(client: GraveyarClient): ReturnType<typeof restoredFrom> {
-  return { events: await eventsSeenBy(client), users: await client.access.users() };
+  // Releases before 0.9.0 list no versions.
+  const users = (await client.access.users()).map((user) => ({ ...user, version: undefined }));
+  return { events: await eventsSeenBy(client), users };
 }
 
 async function appendAndArchive(client: GraveyarClient): Promise<void> {

@@ -2,7 +2,7 @@
  * What the commands for users, roles and tokens share: their flags, and how they print.
  */
 import type { Command } from 'commander';
-import type { Grant, GraveyarClient } from '../../client/index.ts';
+import type { Grant, GraveyarClient, VersionOptions } from '../../client/index.ts';
 import { unlessAborted } from '../../lib/flow/deadline.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -17,6 +17,7 @@ export interface AccessFlags extends ServerFlags {
   readonly passwordFile?: string;
   readonly grant?: readonly Grant[];
   readonly giveTo?: readonly string[];
+  readonly expect?: string | undefined;
   readonly view?: string;
   readonly description?: string;
   readonly valid?: number;
@@ -44,6 +45,16 @@ export function runsAccess(
     );
     await (flags.json === true ? writeJson(terminal.stdout, value) : write(terminal.stdout, `${text}\n`));
   });
+}
+
+/** Adds `--expect` to a command that changes a user or a role. */
+export function withExpect(command: Command): Command {
+  return command.option('--expect <version|none>', 'only if it has this version from "list --json", or does not exist');
+}
+
+/** Returns the options of the SDK for `--expect`. */
+export function expecting({ expect }: Pick<AccessFlags, 'expect'>): VersionOptions {
+  return expect === undefined ? {} : { expectedVersion: expect };
 }
 
 /** Lists `items` as a table. */

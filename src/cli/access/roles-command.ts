@@ -10,7 +10,7 @@ import { CommandFailure } from '../../exit/failure.ts';
 import { parseGrant, printGrant } from '../../security/grant-text.ts';
 import { SETTINGS } from '../../security/default-acl.ts';
 import type { Terminal } from '../terminal.ts';
-import { runsAccess, tableOf } from './access-command.ts';
+import { expecting, runsAccess, tableOf, withExpect } from './access-command.ts';
 import type { AccessCommandResult } from './access-command.ts';
 import { describeDefaultAcl } from './default-acl-text.ts';
 
@@ -57,19 +57,19 @@ export function addRolesCommand(program: Command, terminal: Terminal): void {
     .description('create a role, or replace what it grants')
     .option('--grant <grant>', 'what the role allows, for example "read,append on orders-*"; repeatable', grantArgument)
     .option('--give-to <user>', 'also add the role to the roles of this user; repeatable', listArgument);
-  runsAccess(set, terminal, async (client, name, { grant = [], giveTo = [] }) => {
+  runsAccess(withExpect(set), terminal, async (client, name, { grant = [], giveTo = [], ...flags }) => {
     const users = giveTo.length === 0 ? [] : (await client.access.users()).filter((user) => giveTo.includes(user.name));
     const unknown = giveTo.find((given) => !users.some((user) => user.name === given));
     if (unknown !== undefined) throw new CommandFailure(`--give-to: there is no user "${unknown}"`, EXIT.usage);
-    await client.access.setRole(name, grant);
+    await client.access.setRole(name, grant, expecting(flags));
     for (const user of users.filter(({ roles: held }) => !held.includes(name))) {
-      await client.access.setUser(user.name, { roles: [...user.roles, name] });
+      await client.access.setUser(user.name, { roles: [...user.roles, name], ...expecting({ expect: user.version }) });
     }
     return { value: { role: name }, text: `role ${name} was set` };
   });
   const remove = roles.command('remove <role>').description('remove a role; its holders lose what it grants');
-  runsAccess(remove, terminal, async (client, name) => {
-    await client.access.removeRole(name);
+  runsAccess(withExpect(remove), terminal, async (client, name, flags) => {
+    await client.access.removeRole(name, expecting(flags));
     return { value: { removed: name }, text: `role ${name} was removed` };
   });
   addDefaultAclCommands(roles, terminal);

@@ -8,7 +8,7 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { runsAccess, tableOf } from './access-command.ts';
+import { expecting, runsAccess, tableOf, withExpect } from './access-command.ts';
 import { readPassword } from './read-password.ts';
 import { addResetAdminCommand } from './reset-admin.ts';
 
@@ -39,27 +39,28 @@ export function addUsersCommand(program: Command, terminal: Terminal): void {
     .description('create or change a user')
     .option('--roles <names|none>', 'all roles of the user, separated by commas, or "none"; repeatable', listArgument)
     .option('--password-file <path>', 'file with the password; - for standard input');
-  runsAccess(set, terminal, async (client, name, { roles, passwordFile }) => {
+  runsAccess(withExpect(set), terminal, async (client, name, { roles, passwordFile, ...flags }) => {
     const password = passwordFile === undefined ? undefined : await readPassword(passwordFile, terminal);
     await client.access.setUser(name, {
+      ...expecting(flags),
       ...(roles === undefined ? {} : { roles: await rolesOf(roles, client, terminal) }),
       ...(password === undefined ? {} : { password }),
     });
     return { value: { user: name }, text: `user ${name} was set` };
   });
   const disable = users.command('disable <user>').description('refuse all credentials of a user, and end its calls');
-  runsAccess(disable, terminal, async (client, name) => {
-    await client.access.disableUser(name);
+  runsAccess(withExpect(disable), terminal, async (client, name, flags) => {
+    await client.access.disableUser(name, expecting(flags));
     return { value: { disabled: name }, text: `user ${name} is disabled` };
   });
   const enable = users.command('enable <user>').description('let a disabled user work again');
-  runsAccess(enable, terminal, async (client, name) => {
-    await client.access.enableUser(name);
+  runsAccess(withExpect(enable), terminal, async (client, name, flags) => {
+    await client.access.enableUser(name, expecting(flags));
     return { value: { enabled: name }, text: `user ${name} is enabled` };
   });
   const remove = users.command('remove <user>').description('remove a user, and revoke its tokens');
-  runsAccess(remove, terminal, async (client, name) => {
-    await client.access.removeUser(name);
+  runsAccess(withExpect(remove), terminal, async (client, name, flags) => {
+    await client.access.removeUser(name, expecting(flags));
     return { value: { removed: name }, text: `user ${name} was removed` };
   });
   addChangePassword(users, terminal);

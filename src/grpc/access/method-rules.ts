@@ -86,6 +86,8 @@ const access: Rules<typeof AccessService> = {
   // A change needs the current password. Changing another user's password also needs the action
   // `users`.
   changePassword: ownAccount,
+  changeUser: managesUsers,
+  changeRole: managesUsers,
   disableUser: managesUsers,
   enableUser: managesUsers,
   removeUser: managesUsers,

@@ -2,18 +2,22 @@
  * The methods of the Access service: their requests, actions and responses. The leader answers all
  * of them.
  */
-import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { randomUUID } from 'node:crypto';
+import { invalidArgument, validateEventId } from '../../domain/validate/validate-text.ts';
+import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import { checkTokenId } from '../../security/accounts/accounts.ts';
 import type { Accounts } from '../../security/accounts/accounts.ts';
 import type { StoredToken } from '../../security/access-events.ts';
 import { refuseOmissions } from '../../security/accounts/default-acl-document.ts';
 import { changePassword } from '../../security/accounts/change-password.ts';
+import { NO_VERSION, VERSION } from '../../security/accounts/seen-version.ts';
+import type { SeenVersion } from '../../security/accounts/seen-version.ts';
 import type { Caller } from '../../security/caller.ts';
 import { listsOf } from '../../security/default-acl.ts';
 import { isBuiltIn } from '../../security/directory.ts';
 import { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
-import type { Token as TokenMessage } from '../../wire/gen/graveyar/v1/access.ts';
+import type { ChangeUserRequest, Token as TokenMessage } from '../../wire/gen/graveyar/v1/access.ts';
 import { bindService } from '../calls/bind-service.ts';
 import type { Binder } from '../calls/bind-service.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
@@ -43,6 +47,7 @@ export function accessMethods(
       repeatable: false,
     }),
     ...roles(accounts, method),
+    ...versioned(accounts, method),
     ...defaultAcl(accounts, method),
     ...tokens(accounts, method),
     ...signIns(accounts, method),
@@ -81,9 +86,10 @@ function users(
     listUsers: method('listUsers', {
       read: () => null,
       run: async (_, signal) => {
-        const { users: all } = await accounts.current(signal);
-        const found = all.map(({ name, roles: names, password, disabled, imported }) => {
-          return { name, roles: [...names], hasPassword: password !== null, disabled, imported };
+        const directory = await accounts.current(signal);
+        const found = directory.users.map(({ name, roles: names, password, disabled, imported }) => {
+          const version = directory.versionOf('user', name);
+          return { name, roles: [...names], hasPassword: password !== null, disabled, imported, version };
         });
         found.sort((a, b) => (a.name < b.name ? -1 : 1));
         return { users: found, authenticationOff: required ? undefined : true };
@@ -105,11 +111,13 @@ function roles(accounts: Accounts, method: Define): Some<'setRole' | 'removeRole
     listRoles: method('listRoles', {
       read: () => null,
       run: async (_, signal) => {
-        const { roles: all, defaults } = await accounts.current(signal);
+        const directory = await accounts.current(signal);
+        const { roles: all, defaults } = directory;
         const found = all.map(({ name, grants }) => ({
           name,
           grants: grants.map(({ actions, streams }) => ({ actions: [...actions], streams })),
           builtIn: isBuiltIn(name),
+          version: directory.versionOf('role', name),
         }));
         const lists = [...defaults.keys()].flatMap((streams) =>
           Object.entries(listsOf(defaults, streams)).map(([access, names]) => ({
@@ -122,6 +130,43 @@ function roles(accounts: Accounts, method: Define): Some<'setRole' | 'removeRole
       },
     }),
   };
+}
+
+/** These are methods of their own, because 0.8.0 would ignore a version in the others. */
+function versioned(accounts: Accounts, method: Define): Some<'changeUser' | 'changeRole'> {
+  return {
+    changeUser: method('changeUser', {
+      target: ({ name }) => name,
+      run: (request, signal, call) => {
+        const { name, password, roles: names, disabled } = request;
+        const seen = seenIn('user', request, (password ?? names ?? disabled) !== undefined);
+        if (seen.next === null) return accounts.removeUser(name, userOf(call), signal, seen);
+        const change = { name, password, roles: names?.names, disabled, rolesMustExist: true };
+        return accounts.setUser(change, userOf(call), signal, seen);
+      },
+    }),
+    changeRole: method('changeRole', {
+      target: ({ name }) => name,
+      run: (request, signal, call) => {
+        const seen = seenIn('role', request, request.grants.length > 0);
+        if (seen.next === null) return accounts.removeRole(request.name, userOf(call), signal, seen);
+        return accounts.setRole(request, userOf(call), signal, seen);
+      },
+    }),
+  };
+}
+
+function seenIn(
+  kind: SeenVersion['kind'],
+  { name, expectedVersion: expected, id, remove = false }: Omit<ChangeUserRequest, 'roles'>,
+  hasChanges: boolean,
+): SeenVersion {
+  if (expected !== NO_VERSION && !VERSION.test(expected))
+    throw invalidArgument('expected_version', 'is not a version', `the version of the listed ${kind}, or "none"`);
+  const request = id === '' ? randomUUID() : validateEventId(id, () => 'id');
+  if (remove && hasChanges) throw invalidArgument('remove', 'is set together with a change', 'one of them');
+  // An id that a caller uses again for another change must not look like a repetition.
+  return { kind, name, expected, next: remove ? null : uuidOfName(`${request} ${name} ${expected}`) };
 }
 
 function defaultAcl(accounts: Accounts, method: Define): Some<'setDefaultAcl' | 'removeDefaultAcl'> {

@@ -32,6 +32,8 @@ import { checkView, readDefaultAcl } from './default-acl-document.ts';
 import { readGrants, refuseLimitedClusterActions } from './check-grants.ts';
 import type { GrantRequest } from './check-grants.ts';
 import { refuseLockout } from './lockout.ts';
+import { isStillToDo } from './seen-version.ts';
+import type { SeenVersion } from './seen-version.ts';
 import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
 import { declarerOf } from '../ownership-records.ts';
@@ -53,6 +55,7 @@ export interface UserChange {
   readonly name: string;
   readonly password: string | undefined;
   readonly roles: readonly string[] | undefined;
+  readonly disabled?: boolean | undefined;
   /** Refuses a role that neither exists nor is held by the user already. */
   readonly rolesMustExist?: boolean;
   /** Gets the user as the change finds it, or null. Throws to refuse the change. */
@@ -88,6 +91,8 @@ export interface CreatedToken {
   readonly token: StoredToken;
 }
 
+type Decide = (directory: AccessDirectory) => readonly AccessChange[];
+
 export const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/;
 const NAME_RULE = '1 to 128 letters, digits and . _ @ -, the first a letter or digit';
 const ROLES_LISTED_MAX = 10;
@@ -117,11 +122,11 @@ export class Accounts {
   }
 
   /** Creates or changes a user. `by`: who does it, if known. */
-  async setUser(change: UserChange, by: string | null, signal: AbortSignal): Promise<void> {
+  async setUser(change: UserChange, by: string | null, signal: AbortSignal, seen?: SeenVersion): Promise<void> {
     const { name, password, roles, check } = change;
     checkUserChange(change, this.minPasswordLength);
     const hash = password === undefined ? undefined : await this.#parts.hasher.hash(password);
-    await this.#change(by, signal, (directory) => {
+    const decide: Decide = (directory) => {
       const known = directory.user(name);
       check?.(known);
       if (change.rolesMustExist === true) checkRoles(roles ?? [], known, directory);
@@ -129,9 +134,10 @@ export class Accounts {
         name,
         roles: [...new Set(roles ?? known?.roles)],
         password: hash ?? known?.password ?? null,
-        ...(known?.disabled === true && { disabled: true }),
+        ...((change.disabled ?? known?.disabled) === true && { disabled: true }),
       });
-    });
+    };
+    await this.#change(by, signal, decide, seen);
   }
 
   /** Creates a user, or replaces one that was imported and not changed since. */
@@ -201,32 +207,37 @@ export class Accounts {
   }
 
   /** Removes a user with its tokens. */
-  removeUser(name: string, by: string | null, signal: AbortSignal): Promise<void> {
-    return this.#change(by, signal, (directory) => {
-      if (directory.user(name) === null) return [];
-      return [{ kind: 'user-removed', value: { name } }, ...revocations(directory, name)];
-    });
+  removeUser(name: string, by: string | null, signal: AbortSignal, seen?: SeenVersion): Promise<void> {
+    const decide: Decide = (directory) =>
+      directory.user(name) === null ? [] : [{ kind: 'user-removed', value: { name } }, ...revocations(directory, name)];
+    return this.#change(by, signal, decide, seen);
   }
 
   /** Creates or replaces a role. */
-  async setRole({ name, grants }: RoleRequest, by: string | null, signal: AbortSignal): Promise<void> {
+  async setRole(
+    { name, grants }: RoleRequest,
+    by: string | null,
+    signal: AbortSignal,
+    seen?: SeenVersion,
+  ): Promise<void> {
     checkName(name, 'name');
     checkNotBuiltIn(name);
     const value: StoredRole = { name, grants: readGrants(grants) };
-    await this.#change(by, signal, (directory) => {
+    const decide: Decide = (directory) => {
       const known = directory.role(name);
       if (known === null) checkRoom(directory.roles.length, limits.roles, 'roles');
       refuseLimitedClusterActions(value, known);
       return [{ kind: 'role', value }];
-    });
+    };
+    await this.#change(by, signal, decide, seen);
   }
 
   /** Removes a role. */
-  async removeRole(name: string, by: string | null, signal: AbortSignal): Promise<void> {
+  async removeRole(name: string, by: string | null, signal: AbortSignal, seen?: SeenVersion): Promise<void> {
     checkNotBuiltIn(name);
-    await this.#change(by, signal, ({ roles }) => {
-      return roles.some((role) => role.name === name) ? [{ kind: 'role-removed', value: { name } }] : [];
-    });
+    const decide: Decide = (directory) =>
+      directory.role(name) === null ? [] : [{ kind: 'role-removed', value: { name } }];
+    await this.#change(by, signal, decide, seen);
   }
 
   /**
@@ -342,22 +353,22 @@ export class Accounts {
   }
 
   /** Appends the changes that `decide` returns, and waits until this member has folded them. */
-  async #change(
-    by: string | null,
-    signal: AbortSignal,
-    decide: (directory: AccessDirectory) => readonly AccessChange[],
-  ): Promise<void> {
+  async #change(by: string | null, signal: AbortSignal, decide: Decide, seen?: SeenVersion): Promise<void> {
     const { pipeline, streams } = this.#parts;
     for (;;) {
       const directory = await this.current(signal);
       const revisions = new Map(ACCESS_STREAMS.map((name) => [name, streams[name].nextRevision]));
+      if (seen !== undefined && !isStillToDo(directory, seen)) return;
       const decided = decide(directory);
       for (const change of decided) refuseLockout(directory, change, by);
       const changes = Map.groupBy(decided, streamOf);
       if (changes.size === 0) return;
       const parts = [...changes].map(([streamId, some]) => {
         const next = revisions.get(streamId) ?? 0;
-        const events = some.map((change) => encodeChange(change, by));
+        const events = some.map((change) => {
+          const event = encodeChange(change, by);
+          return change.kind === seen?.kind ? { ...event, id: seen.next ?? event.id } : event;
+        });
         const expectedVersion = next === 0 ? NO_STREAM : ({ kind: 'revision', revision: next - 1 } as const);
         return { streamId, events, expectedVersion };
       });

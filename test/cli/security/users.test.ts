@@ -57,6 +57,23 @@ it('audit lines are logged at every log level', { timeout: 200_000 }, async () =
 });
 
 describe('a server that requires authentication', () => {
+  it.each([
+    ['users', ['disable', 'enable', 'set', 'remove']],
+    ['roles', ['set', 'remove']],
+  ])(
+    'changes %s only at the version of --expect',
+    async (list, verbs) => {
+      expect(await graveyar(list, 'set', 'seen', '--expect', 'none')).toMatchObject({ code: 0 });
+      for (const verb of verbs) {
+        expect((await graveyar(list, verb, 'seen', '--expect', 'none')).stderr).toContain('"seen" exists already');
+        const listed = JSON.parse((await graveyar(list, 'list', '--json')).stdout) as Record<string, string>[];
+        const version = listed.find(({ name }) => name === 'seen')?.['version'] ?? '';
+        expect(await graveyar(list, verb, 'seen', '--expect', version)).toMatchObject({ code: 0 });
+      }
+    },
+    120_000,
+  );
+
   it('has a default ACL from when it is set until it is removed', async () => {
     const set = await graveyar(
       'roles',

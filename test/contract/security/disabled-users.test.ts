@@ -23,7 +23,12 @@ it.each(['password', 'token', 'sign-in', 'certificate'] as const)('a %s stops wo
 
   await admin.disableUser('ann');
   await admin.setUser('ann', { roles: ['reader'] });
-  expect((await admin.users()).at(-1)).toEqual({ name: 'ann', roles: ['reader'], hasPassword: true, disabled: true });
+  expect((await admin.users()).at(-1)).toMatchObject({
+    name: 'ann',
+    roles: ['reader'],
+    hasPassword: true,
+    disabled: true,
+  });
   await expect(authenticate()).rejects.toThrow(kind === 'password' ? 'password is wrong' : 'is disabled');
   expect(() => access.rightsOf(caller)).toThrow(expect.objectContaining({ code: 'NOT_SERVING' }));
   await admin.enableUser('ann');

@@ -10,6 +10,8 @@ import type { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-
 import { METHOD_RULES } from '../../../src/grpc/access/method-rules.ts';
 import {
   AccessService,
+  ChangeRoleRequest,
+  ChangeUserRequest,
   CreateTokenRequest,
   RemoveUserRequest,
   SetRoleRequest,
@@ -144,6 +146,8 @@ const ACCESS: Record<keyof typeof AccessService, string> = {
   enableUser: 'd d d d d d d a',
   removeUser: 'd d d d d d d a',
   listUsers: 'd d d d d d d a',
+  changeUser: 'd d d d d d d a',
+  changeRole: 'd d d d d d d a',
   setRole: 'd d d d d d d a',
   removeRole: 'd d d d d d d a',
   listRoles: 'd d d d d d d a',
@@ -217,6 +221,7 @@ const REQUESTS: Record<keyof typeof EventStoreService, (streamId: string) => Uin
     store.EraseStreamRequest.encode({ ...store.EraseStreamRequest.decode(NONE), streamId, reason: 'r' }).finish(),
 };
 
+const ABSENT = { name: 'absent', expectedVersion: 'none', id: '', remove: true };
 /** Requests whose content decides whether the administrator's call succeeds. Others are empty. */
 const ACCESS_REQUESTS: Partial<Record<keyof typeof AccessService, Uint8Array>> = {
   setUser: SetUserRequest.encode({ name: 'new', password: undefined, roles: undefined }).finish(),
@@ -224,6 +229,8 @@ const ACCESS_REQUESTS: Partial<Record<keyof typeof AccessService, Uint8Array>> =
   enableUser: SwitchUserRequest.encode({ name: 'new' }).finish(),
   removeUser: RemoveUserRequest.encode({ name: 'new' }).finish(),
   setRole: SetRoleRequest.encode({ name: 'new', grants: [] }).finish(),
+  changeUser: ChangeUserRequest.encode({ ...ABSENT, roles: undefined }).finish(),
+  changeRole: ChangeRoleRequest.encode({ ...ABSENT, grants: [] }).finish(),
   createToken: CreateTokenRequest.encode({ user: 'admin', description: '', validMillis: 0 }).finish(),
 };
 

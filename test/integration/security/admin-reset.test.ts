@@ -41,7 +41,12 @@ it.each([
     return lines.length > 0;
   });
   expect([lines, wasThere, existsSync(file)]).toEqual([[expect.stringContaining(line)], [true, true, true], false]);
-  expect((await as().access.users()).at(-1)).toEqual({ name: 'ann', roles, hasPassword: elected === 'self' });
+  expect((await as().access.users()).at(-1)).toEqual({
+    name: 'ann',
+    roles,
+    hasPassword: elected === 'self',
+    version: expect.any(String) as string,
+  });
 });
 
 /** A directory with the request that the command leaves there for a server over a CQL database. */

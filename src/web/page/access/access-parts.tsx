@@ -3,7 +3,6 @@
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { get, send } from '../core/api.ts';
-import type { QueryParameters } from '../core/api.ts';
 import { useSession } from '../core/rights.ts';
 import type { RoleJson, UserJson } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
@@ -45,20 +44,34 @@ export function NotEnforced(): VNode | null {
   );
 }
 
+/** Changes a user or role, unless it differs from the one that was shown. */
+export async function changeSeen(
+  list: 'users' | 'roles',
+  { name, version }: Pick<UserJson, 'name' | 'version'>,
+  id: string,
+  change: object,
+): Promise<void> {
+  if (version === undefined) throw new Error('the leader runs a release before 0.9.0: upgrade it, or use the command');
+  await send('PATCH', `${list}/-`, { name }, { ...change, expectedVersion: version, id });
+}
+
 interface RemoveProps {
   verb: 'Remove' | 'Revoke';
   what: string;
-  path: string;
-  query: QueryParameters;
+  run: (id: string) => Promise<unknown>;
   /** Explains what the removal will lose. */
   children: ComponentChildren;
 }
 
 /** The action that removes a user, a role or a token. */
-export function Remove({ verb, what, path, query, children }: RemoveProps): VNode {
-  const run = (): Promise<string> => send('DELETE', `${path}/-`, query).then(() => `${verb}d ${what}`);
+export function Remove({ verb, what, run, children }: RemoveProps): VNode {
   return (
-    <Action danger label={verb} title={<Text of={`${verb} ${what}?`} />} run={run}>
+    <Action
+      danger
+      label={verb}
+      title={<Text of={`${verb} ${what}?`} />}
+      run={(_, id) => run(id).then(() => `${verb}d ${what}`)}
+    >
       <p>{children}</p>
     </Action>
   );

@@ -4,7 +4,6 @@
 import type { VNode } from 'preact';
 import { parseGrant, printGrant } from '../../../security/grant-text.ts';
 import { ACTIONS } from '../../../security/role.ts';
-import { send } from '../core/api.ts';
 import type { RoleJson } from '../core/shapes.ts';
 import { CommandButton } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
@@ -14,7 +13,7 @@ import { Heading } from '../parts/heading.tsx';
 import { Await } from '../parts/states.tsx';
 import { Table } from '../parts/table.tsx';
 import { Badge, Text } from '../parts/text.tsx';
-import { Chips, NotEnforced, Remove, useAccess } from './access-parts.tsx';
+import { changeSeen, Chips, NotEnforced, Remove, useAccess } from './access-parts.tsx';
 
 /** Lists the roles with their grants. */
 export function Roles(): VNode {
@@ -23,7 +22,7 @@ export function Roles(): VNode {
     <>
       <Heading title="Roles">
         <CommandButton command={{ verb: 'roles list' }} />
-        {loaded.value && <EditRole roles={loaded.value.roles} />}
+        {loaded.value && <EditRole />}
       </Heading>
       <NotEnforced />
       <Await on={loaded}>
@@ -32,8 +31,12 @@ export function Roles(): VNode {
             users.flatMap((user) => (user.roles.includes(role.name) ? [user.name] : []));
           const actions = (role: RoleJson): VNode => (
             <div class="buttons">
-              <EditRole roles={roles} role={role} />
-              <Remove verb="Remove" what={`the role ${role.name}`} path="roles" query={{ name: role.name }}>
+              <EditRole role={role} />
+              <Remove
+                verb="Remove"
+                what={`the role ${role.name}`}
+                run={(id) => changeSeen('roles', role, id, { remove: true })}
+              >
                 Its holders (<Text of={holders(role).join(', ') || 'no user at the moment'} />) lose these grants at
                 once: <Text of={grantLines(role).join('; ') || 'none'} />.
               </Remove>
@@ -66,11 +69,9 @@ export function Roles(): VNode {
   );
 }
 
-function EditRole({ role, roles }: { role?: RoleJson; roles: readonly RoleJson[] }): VNode {
-  const run = async (values: Values): Promise<string> => {
-    const name = role?.name ?? values('name');
-    if (role === undefined && roles.some((other) => other.name === name))
-      throw new Error(`the role ${name} exists: edit it instead`);
+function EditRole({ role }: { role?: RoleJson }): VNode {
+  const run = async (values: Values, id: string): Promise<string> => {
+    const seen = role ?? { name: values('name'), version: 'none' };
     const lines = values('grants')
       .split(/\r?\n/)
       .filter((line) => line.trim() !== '');
@@ -79,8 +80,8 @@ function EditRole({ role, roles }: { role?: RoleJson; roles: readonly RoleJson[]
       if (typeof grant === 'string') throw new Error(grant);
       return grant;
     });
-    await send('PUT', 'roles/-', { name }, { grants });
-    return `Saved the role ${name}`;
+    await changeSeen('roles', seen, id, { grants });
+    return `Saved the role ${seen.name}`;
   };
   const hint = `One on each line. Actions: ${ACTIONS.join(', ')}. The actions users and cluster-admin are as powerful as the role admin.`;
   return (

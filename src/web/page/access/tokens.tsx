@@ -22,7 +22,7 @@ export function Tokens(): VNode {
   const loaded = useAccess('tokens');
   const users = loaded.value?.users ?? [];
   const revoke = ({ id, user, description }: TokenJson): VNode => (
-    <Remove verb="Revoke" what={`the token ${id}`} path="tokens" query={{ id }}>
+    <Remove verb="Revoke" what={`the token ${id}`} run={() => send('DELETE', 'tokens/-', { id })}>
       Whoever uses it (<Text of={description || 'no description'} />) can no longer act as <Text of={user} />, and its
       running calls end.
     </Remove>

@@ -2,7 +2,6 @@
  * The users, with their roles and passwords.
  */
 import type { VNode } from 'preact';
-import { send } from '../core/api.ts';
 import type { UserJson } from '../core/shapes.ts';
 import { CommandButton } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
@@ -12,8 +11,10 @@ import { Heading } from '../parts/heading.tsx';
 import { Await, Empty } from '../parts/states.tsx';
 import { Table } from '../parts/table.tsx';
 import { Text } from '../parts/text.tsx';
-import { Chips, NotEnforced, Remove, useAccess } from './access-parts.tsx';
+import { changeSeen, Chips, NotEnforced, Remove, useAccess } from './access-parts.tsx';
 import type { Access } from './access-parts.tsx';
+
+const STOPS = 'Its running calls end, and its webhooks and server projections stop.';
 
 /** Lists the users with their roles. */
 export function Users(): VNode {
@@ -30,8 +31,13 @@ export function Users(): VNode {
           const actions = (user: UserJson): VNode => (
             <div class="buttons">
               <EditUser {...access} user={user} />
-              <Remove verb="Remove" what={`the user ${user.name}`} path="users" query={{ name: user.name }}>
-                The user loses its password, its roles and all its tokens. Its running calls end.
+              <SwitchUser {...user} />
+              <Remove
+                verb="Remove"
+                what={`the user ${user.name}`}
+                run={(id) => changeSeen('users', user, id, { remove: true })}
+              >
+                The user loses its password, its roles and all its tokens. {STOPS}
               </Remove>
             </div>
           );
@@ -58,13 +64,23 @@ export function Users(): VNode {
   );
 }
 
-function EditUser({ user, users, roles }: Pick<Access, 'users' | 'roles'> & { user?: UserJson }): VNode {
-  const run = async (values: Values, data: FormData): Promise<string> => {
-    const name = user?.name ?? values('name');
-    if (user === undefined && users.some((other) => other.name === name))
-      throw new Error(`the user ${name} exists: edit it instead`);
-    await send('PUT', 'users/-', { name }, { roles: data.getAll('role'), password: values('password') || undefined });
-    return `Saved the user ${name}`;
+function SwitchUser(user: UserJson): VNode {
+  const disabled = user.disabled !== true;
+  const verb = disabled ? 'Disable' : 'Enable';
+  const run = (_: Values, id: string): Promise<string> =>
+    changeSeen('users', user, id, { disabled }).then(() => `${verb}d the user ${user.name}`);
+  return (
+    <Action label={verb} title={<Text of={`${verb} the user ${user.name}?`} />} run={run}>
+      <p>{disabled ? `The store refuses its credentials. ${STOPS}` : 'Its password and its tokens work again.'}</p>
+    </Action>
+  );
+}
+
+function EditUser({ user, roles }: Pick<Access, 'roles'> & { user?: UserJson }): VNode {
+  const run = async (values: Values, id: string, data: FormData): Promise<string> => {
+    const seen = user ?? { name: values('name'), version: 'none' };
+    await changeSeen('users', seen, id, { roles: data.getAll('role'), password: values('password') || undefined });
+    return `Saved the user ${seen.name}`;
   };
   // A user may still have a role that was removed.
   const names = new Set([...roles.map(({ name }) => name), ...(user?.roles ?? [])]);

@@ -182,6 +182,7 @@ export interface RoleJson {
   readonly name: string;
   readonly grants: readonly StoredGrant[];
   readonly builtIn: boolean;
+  readonly version?: string;
 }
 
 export interface UserJson {
@@ -189,4 +190,5 @@ export interface UserJson {
   readonly roles: readonly string[];
   readonly hasPassword: boolean;
   readonly disabled?: boolean;
+  readonly version?: string;
 }

@@ -28,7 +28,7 @@ export function WebhookSection({ group }: { group: Group }): VNode | null {
   const mayPush = mayChange(group) && mayChange(group, 'group-push');
   if (webhook === undefined && !mayPush) return null;
   const save = async (values: Values): Promise<string | VNode> => {
-    await send('PATCH', PATH, { name }, { webhook: webhookOf(values) });
+    await send('PATCH', PATH, { name }, { webhook: webhookOf(values, webhook) });
     return values('secret') === '' ? 'Saved the webhook' : <ShownSecret secret={values('secret')} />;
   };
   const rotate = async (values: Values): Promise<VNode> => {
@@ -115,14 +115,18 @@ export function WebhookFields({ values, webhook }: { values: Values; webhook?: W
   );
 }
 
-/** Returns the webhook of a request. What the form does not set stays as it is. */
-export function webhookOf(values: Values): object {
+/** Returns the webhook of a request, with only what the user has changed. */
+export function webhookOf(values: Values, before?: WebhookJson): object {
   const lines = values('headers').split(/\r?\n/);
+  const url = values('url').trim();
+  const batchMax = requiredCount(values('batchMax'), 'Events per request');
+  const requestsMax = requiredCount(values('requestsMax'), 'Requests at once');
+  const statuses = parseList(values('refusals')).map((status) => requiredCount(status, 'Each refusal'));
   return {
-    url: values('url').trim(),
-    batchMax: requiredCount(values('batchMax'), 'Events per request'),
-    requestsMax: requiredCount(values('requestsMax'), 'Requests at once'),
-    refusals: { statuses: parseList(values('refusals')).map((status) => requiredCount(status, 'Each refusal')) },
+    ...(url !== before?.url && { url }),
+    ...(batchMax !== before?.batchMax && { batchMax }),
+    ...(requestsMax !== before?.requestsMax && { requestsMax }),
+    ...(statuses.join() !== before?.refusals.join() && { refusals: { statuses } }),
     ...(values('secret') !== '' && { secret: values('secret') }),
     ...(values('setsHeaders') !== '' && { headers: { lines: lines.filter((line) => line.trim() !== '') } }),
     ...(values('setsAuthority') !== '' && { authority: values('authority') }),

@@ -4,13 +4,17 @@
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { HttpApiError } from '../core/api.ts';
 import { refresh } from '../core/refresh.ts';
 import { Form } from './form.tsx';
-import type { FormProps, Values } from './form.tsx';
+import type { FormProps, Submit } from './form.tsx';
 import { StoreName } from './store-name.tsx';
 
 /** The name of the event on `document` whose detail is the text of a toast. */
 export const TOAST = 'graveyar-toast';
+
+const OUTDATED =
+  'Somebody has created, changed or removed this meanwhile, so nothing was done. Close this dialog to see the current state.';
 
 interface DialogProps {
   title: ComponentChildren;
@@ -68,17 +72,46 @@ interface ActionProps extends Pick<FormProps, 'children' | 'danger'> {
   /** The text of the button that carries the action out. The default is the label. */
   button?: string;
   /** Resolves with a short confirmation, or with content that the user must see before closing. */
-  run: (values: Values, data: FormData) => Promise<string | VNode>;
+  run: Submit<string | VNode>;
 }
 
-/** A button that asks in a dialog, carries the action out, and has all views load again. */
-export function Action({ label, title, button = label, danger, run, children }: ActionProps): VNode {
-  const [shown, setShown] = useState<'form' | VNode | null>(null);
-  const close = (): void => setShown(null);
-  const submit = async (values: Values, data: FormData): Promise<void> => {
-    const outcome = await run(values, data).finally(refresh);
-    if (typeof outcome === 'string') document.dispatchEvent(new CustomEvent(TOAST, { detail: outcome }));
-    setShown(typeof outcome === 'string' ? null : outcome);
+/**
+ * A button that asks in a dialog, carries the action out, and has all views load again. The dialog
+ * keeps the props that it was opened with, so it acts on what it shows, whatever a poll brings.
+ */
+export function Action(props: ActionProps): VNode {
+  const [opened, setOpened] = useState<ActionProps | null>(null);
+  return (
+    <>
+      <button class={props.danger ? 'danger' : ''} onClick={() => setOpened(props)}>
+        {props.label}
+      </button>
+      {opened !== null && <ActionDialog {...opened} onClose={() => setOpened(null)} />}
+    </>
+  );
+}
+
+function ActionDialog(props: ActionProps & Pick<DialogProps, 'onClose'>): VNode {
+  const { label, title, button = label, danger, run, children, onClose } = props;
+  const [shown, setShown] = useState<VNode | null>(null);
+  const hasFailed = useRef(false);
+  const close = (): void => {
+    onClose();
+    // An earlier load could remove the row, and with it the dialog and its error.
+    if (hasFailed.current) refresh();
+  };
+  const submit: Submit<void> = async (...sent) => {
+    const outcome = await run(...sent).catch((error: unknown) => {
+      hasFailed.current = true;
+      throw error instanceof HttpApiError && error.code === 'WRONG_EXPECTED_VERSION' ? new Error(OUTDATED) : error;
+    });
+    refresh();
+    if (typeof outcome !== 'string') {
+      setShown(outcome);
+      return;
+    }
+    document.dispatchEvent(new CustomEvent(TOAST, { detail: outcome }));
+    onClose();
   };
   const cancel = (): VNode => (
     <button type="button" onClick={close}>
@@ -86,15 +119,8 @@ export function Action({ label, title, button = label, danger, run, children }: 
     </button>
   );
   return (
-    <>
-      <button class={danger ? 'danger' : ''} onClick={() => setShown('form')}>
-        {label}
-      </button>
-      {shown !== null && (
-        <Dialog title={title} onClose={close}>
-          {shown === 'form' ? <Form {...{ submit, button, danger, children }} beside={cancel} /> : shown}
-        </Dialog>
-      )}
-    </>
+    <Dialog title={title} onClose={close}>
+      {shown ?? <Form {...{ submit, button, danger, children }} beside={cancel} />}
+    </Dialog>
   );
 }

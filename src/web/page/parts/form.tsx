@@ -1,19 +1,24 @@
 /**
  * Forms that change something: they show the server's error, and keep what the user typed.
+ *
+ * Invariant: until the user edits a form, it sends the same id, so the store sees a repetition.
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { HttpApiError } from '../core/api.ts';
+import { HttpApiError, randomId } from '../core/api.ts';
 import { Notice } from './states.tsx';
 import { Text } from './text.tsx';
 
 /** The text of a form's field; empty if it has none. */
 export type Values = (name: string) => string;
 
+/** Sends a form. `id` is the UUID of the request. */
+export type Submit<Outcome> = (values: Values, id: string, data: FormData) => Promise<Outcome>;
+
 export interface FormProps {
   /** A function sees the fields as the user types. */
   children?: ComponentChildren | ((values: Values) => ComponentChildren);
-  submit: (values: Values, data: FormData) => Promise<void>;
+  submit: Submit<void>;
   button: string;
   danger?: boolean | undefined;
   /** Further buttons. */
@@ -33,13 +38,14 @@ export function Form({ children, submit, button, danger = false, beside }: FormP
   const form = useRef<HTMLFormElement>(null);
   const [data, setData] = useState(new FormData());
   const [state, setState] = useState<'busy' | Error | null>(null);
+  const [id, setId] = useState(randomId);
   const read = (): FormData => new FormData(form.current ?? undefined);
   useLayoutEffect(() => setData(read()), [state]);
   const run = async (): Promise<void> => {
     setState('busy');
     const current = read();
     try {
-      await submit(valuesOf(current), current);
+      await submit(valuesOf(current), id, current);
       setState(null);
     } catch (error) {
       setState(error as Error);
@@ -49,8 +55,14 @@ export function Form({ children, submit, button, danger = false, beside }: FormP
     event.preventDefault();
     if (state !== 'busy') void run();
   };
+  const onInput = (): void => {
+    setData(read());
+    setId(randomId());
+  };
+  // The second half of a double click may hit a form that has only just appeared.
+  const onClick = (click: MouseEvent): void => (click.detail > 1 ? click.preventDefault() : undefined);
   return (
-    <form class="stack" ref={form} onSubmit={onSubmit} onInput={() => setData(read())}>
+    <form class="stack" ref={form} onSubmit={onSubmit} onInput={onInput}>
       {typeof children === 'function' ? (children as (values: Values) => ComponentChildren)(valuesOf(data)) : children}
       {state instanceof Error && (
         <Notice tone="bad" title={<Text of={state.message} />}>
@@ -61,7 +73,7 @@ export function Form({ children, submit, button, danger = false, beside }: FormP
       )}
       <div class="buttons">
         {beside?.(valuesOf(data))}
-        <button class={danger ? 'danger solid' : 'solid'} aria-busy={state === 'busy'}>
+        <button class={danger ? 'danger solid' : 'solid'} aria-busy={state === 'busy'} onClick={onClick}>
           {button}
         </button>
       </div>

@@ -3,9 +3,8 @@
  * metadata since the dialog was opened.
  */
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
 import { formatDuration, parseDuration } from '../../../config/duration.ts';
-import { randomId, send } from '../core/api.ts';
+import { send } from '../core/api.ts';
 import { listText, parseCount, parseList } from '../core/format.ts';
 import type { MetadataJson } from '../core/shapes.ts';
 import { Action } from '../parts/dialog.tsx';
@@ -28,12 +27,11 @@ export const ACL_LABELS = [
 /** The action for retention. It names the events that are lost while the user types. */
 export function EditRetention({ facts }: { facts: StreamFacts }): VNode {
   const { maxCount, maxAgeSeconds } = facts.stored?.metadata ?? {};
-  const run = (values: Values): Promise<string> => save(facts, values, limitsOf(values));
+  const run = (values: Values, id: string): Promise<string> => save(facts, id, limitsOf(values));
   return (
     <Action label="Retention" button="Set retention" title={['Retention of ', <Text of={facts.name} />]} run={run}>
       {(values: Values) => (
         <>
-          <Seen facts={facts} />
           <Field label="Maximum count" name="count" value={maxCount} placeholder="no limit" />
           <Field
             label="Maximum age"
@@ -53,15 +51,14 @@ export function EditRetention({ facts }: { facts: StreamFacts }): VNode {
 /** The action for the ACL. */
 export function EditAcl({ facts }: { facts: StreamFacts }): VNode {
   const acl = facts.stored?.metadata?.acl ?? {};
-  const run = (values: Values): Promise<string> => {
+  const run = (values: Values, id: string): Promise<string> => {
     const lists = ACL_LABELS.flatMap(([list]) =>
       values(list).trim() === '' ? [] : [[list, parseList(values(list))] as const],
     );
-    return save(facts, values, { acl: Object.fromEntries(lists) });
+    return save(facts, id, { acl: Object.fromEntries(lists) });
   };
   return (
     <Action label="ACL" button="Set ACL" title={['ACL of ', <Text of={facts.name} />]} run={run}>
-      <Seen facts={facts} />
       <p>
         Users and roles, separated by commas. A list decides instead of the roles’ grants. <code>$all</code> is every
         user, and <code>[]</code> leaves only administrators.
@@ -76,12 +73,6 @@ export function EditAcl({ facts }: { facts: StreamFacts }): VNode {
       ))}
     </Action>
   );
-}
-
-/** Keeps in the form which revision of the metadata it began with. */
-function Seen({ facts }: { facts: StreamFacts }): VNode {
-  const [revision] = useState(facts.stored?.revision);
-  return <input type="hidden" name="seen" value={revision} />;
 }
 
 function Losses({ facts, values }: { facts: StreamFacts; values: Values }): VNode | null {
@@ -108,11 +99,8 @@ function limitsOf(values: Values): MetadataJson {
   return truncateBefore === undefined ? limits : { ...limits, truncateBefore };
 }
 
-async function save({ name, stored }: StreamFacts, values: Values, changes: MetadataJson): Promise<string> {
-  const seen = parseCount(values('seen'), 'the revision');
-  if (seen !== stored?.revision)
-    throw new Error('the metadata has changed meanwhile: close this dialog, and open it again');
-  const body = { metadata: { ...stored?.metadata, ...changes }, expectedVersion: seen ?? 'no-stream', id: randomId() };
+async function save({ name, stored }: StreamFacts, id: string, changes: MetadataJson): Promise<string> {
+  const body = { metadata: { ...stored?.metadata, ...changes }, expectedVersion: stored?.revision ?? 'no-stream', id };
   await send('PUT', 'streams/-/metadata', { streamId: name }, body);
   return `Changed ${name}`;
 }

@@ -51,7 +51,11 @@ export interface User {
     | boolean
     | undefined;
   /** Set only if the user was imported from KurrentDB, and nobody has changed it since. */
-  imported?: boolean | undefined;
+  imported?:
+    | boolean
+    | undefined;
+  /** An opaque value that changes with the user. */
+  version?: string | undefined;
 }
 
 /** What the holders of a role may do. */
@@ -77,6 +81,8 @@ export interface Role {
   grants: Grant[];
   /** Whether the role is built in, and cannot be changed. */
   builtIn: boolean;
+  /** An opaque value that changes with the role. A built-in role has none. */
+  version?: string | undefined;
 }
 
 /** A token, without its secret. */
@@ -131,6 +137,34 @@ export interface SetUserRequest_Imported {
 
 /** Response of SetUser. */
 export interface SetUserResponse {
+}
+
+/** Request of ChangeUser. Whatever is not set stays unchanged. */
+export interface ChangeUserRequest {
+  /** The user. */
+  name: string;
+  /** The version that the caller has seen, or "none" to create. */
+  expectedVersion: string;
+  /** UUID that makes the call safe to repeat. Empty: the server generates one. */
+  id: string;
+  /** Removes the user. Nothing else can change with it. */
+  remove?:
+    | boolean
+    | undefined;
+  /** See SetUserRequest. */
+  password?:
+    | string
+    | undefined;
+  /** See SetUserRequest. */
+  roles:
+    | RoleNames
+    | undefined;
+  /** Disables or enables the user. */
+  disabled?: boolean | undefined;
+}
+
+/** Response of ChangeUser. */
+export interface ChangeUserResponse {
 }
 
 /** Request of ChangePassword. */
@@ -189,6 +223,26 @@ export interface SetRoleRequest {
 
 /** Response of SetRole. */
 export interface SetRoleResponse {
+}
+
+/** Request of ChangeRole. */
+export interface ChangeRoleRequest {
+  /** The role. */
+  name: string;
+  /** See ChangeUserRequest. */
+  expectedVersion: string;
+  /** See ChangeUserRequest. */
+  id: string;
+  /** Removes the role. There can be no grants with it. */
+  remove?:
+    | boolean
+    | undefined;
+  /** See SetRoleRequest. */
+  grants: Grant[];
+}
+
+/** Response of ChangeRole. */
+export interface ChangeRoleResponse {
 }
 
 /** Request of RemoveRole. */
@@ -353,7 +407,7 @@ export const RoleNames: MessageFns<RoleNames> = {
 };
 
 function createBaseUser(): User {
-  return { name: "", roles: [], hasPassword: false, disabled: undefined, imported: undefined };
+  return { name: "", roles: [], hasPassword: false, disabled: undefined, imported: undefined, version: undefined };
 }
 
 export const User: MessageFns<User> = {
@@ -372,6 +426,9 @@ export const User: MessageFns<User> = {
     }
     if (message.imported !== undefined) {
       writer.uint32(40).bool(message.imported);
+    }
+    if (message.version !== undefined) {
+      writer.uint32(50).string(message.version);
     }
     return writer;
   },
@@ -427,6 +484,14 @@ export const User: MessageFns<User> = {
             }
 
             message.imported = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.version = reader.string();
             continue;
           }
         }
@@ -500,7 +565,7 @@ export const Grant: MessageFns<Grant> = {
 };
 
 function createBaseRole(): Role {
-  return { name: "", grants: [], builtIn: false };
+  return { name: "", grants: [], builtIn: false, version: undefined };
 }
 
 export const Role: MessageFns<Role> = {
@@ -513,6 +578,9 @@ export const Role: MessageFns<Role> = {
     }
     if (message.builtIn !== false) {
       writer.uint32(24).bool(message.builtIn);
+    }
+    if (message.version !== undefined) {
+      writer.uint32(34).string(message.version);
     }
     return writer;
   },
@@ -552,6 +620,14 @@ export const Role: MessageFns<Role> = {
             }
 
             message.builtIn = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.version = reader.string();
             continue;
           }
         }
@@ -812,6 +888,161 @@ export const SetUserResponse: MessageFns<SetUserResponse> = {
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSetUserResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangeUserRequest(): ChangeUserRequest {
+  return {
+    name: "",
+    expectedVersion: "",
+    id: "",
+    remove: undefined,
+    password: undefined,
+    roles: undefined,
+    disabled: undefined,
+  };
+}
+
+export const ChangeUserRequest: MessageFns<ChangeUserRequest> = {
+  encode(message: ChangeUserRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.expectedVersion !== "") {
+      writer.uint32(18).string(message.expectedVersion);
+    }
+    if (message.id !== "") {
+      writer.uint32(26).string(message.id);
+    }
+    if (message.remove !== undefined) {
+      writer.uint32(32).bool(message.remove);
+    }
+    if (message.password !== undefined) {
+      writer.uint32(42).string(message.password);
+    }
+    if (message.roles !== undefined) {
+      RoleNames.encode(message.roles, writer.uint32(50).fork()).join();
+    }
+    if (message.disabled !== undefined) {
+      writer.uint32(56).bool(message.disabled);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeUserRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeUserRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.expectedVersion = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.remove = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.password = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.roles = RoleNames.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.disabled = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangeUserResponse(): ChangeUserResponse {
+  return {};
+}
+
+export const ChangeUserResponse: MessageFns<ChangeUserResponse> = {
+  encode(_: ChangeUserResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeUserResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeUserResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -1261,6 +1492,131 @@ export const SetRoleResponse: MessageFns<SetRoleResponse> = {
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseSetRoleResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangeRoleRequest(): ChangeRoleRequest {
+  return { name: "", expectedVersion: "", id: "", remove: undefined, grants: [] };
+}
+
+export const ChangeRoleRequest: MessageFns<ChangeRoleRequest> = {
+  encode(message: ChangeRoleRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.expectedVersion !== "") {
+      writer.uint32(18).string(message.expectedVersion);
+    }
+    if (message.id !== "") {
+      writer.uint32(26).string(message.id);
+    }
+    if (message.remove !== undefined) {
+      writer.uint32(32).bool(message.remove);
+    }
+    for (const v of message.grants) {
+      Grant.encode(v!, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeRoleRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeRoleRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.expectedVersion = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.remove = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.grants.push(Grant.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseChangeRoleResponse(): ChangeRoleResponse {
+  return {};
+}
+
+export const ChangeRoleResponse: MessageFns<ChangeRoleResponse> = {
+  encode(_: ChangeRoleResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ChangeRoleResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseChangeRoleResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -2154,6 +2510,19 @@ export const AccessService = {
     responseDeserialize: (value: Buffer): SetUserResponse => SetUserResponse.decode(value),
   },
   /**
+   * Creates, changes or removes a user that is at the expected version. Otherwise it fails with
+   * WRONG_EXPECTED_VERSION. Safe to repeat with the same id.
+   */
+  changeUser: {
+    path: "/graveyar.v1.Access/ChangeUser" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeUserRequest): Buffer => Buffer.from(ChangeUserRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeUserRequest => ChangeUserRequest.decode(value),
+    responseSerialize: (value: ChangeUserResponse): Buffer => Buffer.from(ChangeUserResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ChangeUserResponse => ChangeUserResponse.decode(value),
+  },
+  /**
    * Changes a password for a caller who knows the current one. Every user may change their own;
    * changing that of another user needs the action "users". A wrong current password fails with
    * UNAUTHENTICATED.
@@ -2221,6 +2590,16 @@ export const AccessService = {
     requestDeserialize: (value: Buffer): SetRoleRequest => SetRoleRequest.decode(value),
     responseSerialize: (value: SetRoleResponse): Buffer => Buffer.from(SetRoleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): SetRoleResponse => SetRoleResponse.decode(value),
+  },
+  /** Like ChangeUser, for a role. */
+  changeRole: {
+    path: "/graveyar.v1.Access/ChangeRole" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ChangeRoleRequest): Buffer => Buffer.from(ChangeRoleRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ChangeRoleRequest => ChangeRoleRequest.decode(value),
+    responseSerialize: (value: ChangeRoleResponse): Buffer => Buffer.from(ChangeRoleResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ChangeRoleResponse => ChangeRoleResponse.decode(value),
   },
   /** Removes a role. Users that have it lose its grants. Succeeds for an unknown name. */
   removeRole: {
@@ -2327,6 +2706,11 @@ export interface AccessServer extends UntypedServiceImplementation {
   /** Creates a user or changes one. Safe to repeat. */
   setUser: handleUnaryCall<SetUserRequest, SetUserResponse>;
   /**
+   * Creates, changes or removes a user that is at the expected version. Otherwise it fails with
+   * WRONG_EXPECTED_VERSION. Safe to repeat with the same id.
+   */
+  changeUser: handleUnaryCall<ChangeUserRequest, ChangeUserResponse>;
+  /**
    * Changes a password for a caller who knows the current one. Every user may change their own;
    * changing that of another user needs the action "users". A wrong current password fails with
    * UNAUTHENTICATED.
@@ -2345,6 +2729,8 @@ export interface AccessServer extends UntypedServiceImplementation {
   listUsers: handleUnaryCall<ListUsersRequest, ListUsersResponse>;
   /** Creates or replaces a role. Built-in roles cannot be changed. Safe to repeat. */
   setRole: handleUnaryCall<SetRoleRequest, SetRoleResponse>;
+  /** Like ChangeUser, for a role. */
+  changeRole: handleUnaryCall<ChangeRoleRequest, ChangeRoleResponse>;
   /** Removes a role. Users that have it lose its grants. Succeeds for an unknown name. */
   removeRole: handleUnaryCall<RemoveRoleRequest, RemoveRoleResponse>;
   /** Lists all roles, the built-in ones first, and the default ACL. */
@@ -2389,6 +2775,25 @@ export interface AccessClient extends Client {
     callback: (error: ServiceError | null, response: SetUserResponse) => void,
   ): ClientUnaryCall;
   /**
+   * Creates, changes or removes a user that is at the expected version. Otherwise it fails with
+   * WRONG_EXPECTED_VERSION. Safe to repeat with the same id.
+   */
+  changeUser(
+    request: ChangeUserRequest,
+    callback: (error: ServiceError | null, response: ChangeUserResponse) => void,
+  ): ClientUnaryCall;
+  changeUser(
+    request: ChangeUserRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ChangeUserResponse) => void,
+  ): ClientUnaryCall;
+  changeUser(
+    request: ChangeUserRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ChangeUserResponse) => void,
+  ): ClientUnaryCall;
+  /**
    * Changes a password for a caller who knows the current one. Every user may change their own;
    * changing that of another user needs the action "users". A wrong current password fails with
    * UNAUTHENTICATED.
@@ -2490,6 +2895,22 @@ export interface AccessClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: SetRoleResponse) => void,
+  ): ClientUnaryCall;
+  /** Like ChangeUser, for a role. */
+  changeRole(
+    request: ChangeRoleRequest,
+    callback: (error: ServiceError | null, response: ChangeRoleResponse) => void,
+  ): ClientUnaryCall;
+  changeRole(
+    request: ChangeRoleRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ChangeRoleResponse) => void,
+  ): ClientUnaryCall;
+  changeRole(
+    request: ChangeRoleRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ChangeRoleResponse) => void,
   ): ClientUnaryCall;
   /** Removes a role. Users that have it lose its grants. Succeeds for an unknown name. */
   removeRole(

@@ -1,5 +1,9 @@
 // A call that destroys needs to be told what to destroy, in every API.
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
+import { runProgram } from '../../src/cli/program.ts';
+import { systemClock } from '../../src/lib/clock.ts';
 import { DiscardParkedRequest, UnparkRequest } from '../../src/wire/gen/graveyar/v1/consumer_groups.ts';
 import { RawClient } from '../support/grpc/grpc-service.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
@@ -64,6 +68,31 @@ it('discards all parked events with the command only with --all', async () => {
   for (const flags of [[], ['--release-held'], ['--all', '--type', 'a']])
     expect((await discard(...flags)).stderr).toContain('pass either --all, or a selection');
   expect(await discard('--all')).toMatchObject({ code: 0, stdout: 'discarded: 2 events\n' });
+});
+
+it('asks with the count, and discards no event that was parked after the question', async () => {
+  const { service, client, parked } = await scene();
+  const [stdin, stdout, stderr] = [
+    Object.assign(new PassThrough(), { isTTY: true }),
+    new PassThrough(),
+    new PassThrough(),
+  ];
+  const terminal = {
+    stdin,
+    stdout,
+    stderr,
+    environment: {},
+    clock: systemClock,
+    interrupted: new AbortController().signal,
+  };
+  const done = runProgram(['groups', 'discard', 'g', '--all', '--address', service.address, '--timeout=60s'], terminal);
+  expect(String(await once(stderr, 'data'))).toContain('Discard 2 parked events');
+  const worker = client.consume('g', () => Promise.reject(new Error('down')));
+  await client.append('s', [{ type: 'late' }]);
+  await expect.poll(parked).toBe(3);
+  await worker.stop();
+  stdin.write('y\n');
+  expect([await done, await parked()]).toEqual([0, 1]);
 });
 
 it('replays all parked events without a selection, because that loses nothing', async () => {

@@ -80,12 +80,13 @@ export const ADMIN_TASKS: Tasks = {
     await visitor.press('Filter');
     await visitor.sees('No such event is parked');
     await visitor.press('Discard matching');
+    await visitor.sees('0 matching events');
     await visitor.press('Discard matching');
     await visitor.sees('Discarded 0 events');
     await visitor.follow('Consumer groups');
     await visitor.follow('mail/er');
     await visitor.press('Discard all');
-    await visitor.sees('will never get all parked events (2 at the moment)');
+    await visitor.sees('will never get 2 parked events');
     await visitor.press('Discard all');
     await visitor.sees('No event is parked');
     expect(await client.groups.get('mail/er')).toMatchObject({ parked: 0 });

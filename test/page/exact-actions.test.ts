@@ -1,5 +1,5 @@
 // An action does what its dialog has shown, once, or else nothing.
-import { expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { visits } from './visits.ts';
 
 const { site, visitor, loseAnswer } = await visits();
@@ -80,4 +80,114 @@ it('keeps what was typed when the retention changes meanwhile, and does not save
   await visitor().press('Set retention');
   await visitor().sees(OUTDATED);
   expect(await client.streamMetadata('log')).toMatchObject({ metadata: { maxCount: 77 } });
+});
+
+it.each(['any', 'none'])('appends once after two clicks, with the expected version %s', async (expected) => {
+  const name = `twice-${expected}`;
+  await visitor().open('append', { name, expect: expected });
+  await visitor().fill({ Type: 'clicked' });
+  await visitor().front.getByRole('button', { name: 'Append' }).dblclick({ delay: 100 });
+  await visitor().sees('Appended at revision 0');
+  await visitor().press('Append');
+  await visitor().fill({ Type: 'edited' });
+  await visitor().press('Append');
+  await visitor().sees('Appended at revision 1');
+  expect((await client.readStream(name).toArray()).map(({ type }) => type)).toEqual(['clicked', 'edited']);
+});
+
+describe.each([
+  ['Delete', 'Delete stream', false, 'Deleted'],
+  ['Erase', 'Erase events', false, 'What remains to do'],
+  ['Erase', 'Erase events', true, 'What remains to do'],
+])('%s, by "%s", also deleting: %s', (action, button, deletes, done) => {
+  const openDialog = async (name: string): Promise<void> => {
+    await client.append(name, [{ type: 'old', data: 1 }]);
+    await visitor().open('stream', { name });
+    await visitor().press(action);
+    await visitor().sees('1 event');
+    if (action === 'Erase') await visitor().fill({ Reason: 'asked' });
+    if (deletes) await visitor().front.getByLabel('Also delete the stream').check();
+  };
+
+  it('leaves later events alone when it is repeated after a lost answer', async () => {
+    const name = `lost-${action}-${deletes}`;
+    await openDialog(name);
+    await loseAnswer(button);
+    await client.append(name, [{ type: 'new', data: 2 }]);
+    await visitor().press(button);
+    await visitor().page.getByText(done).waitFor();
+    expect((await client.readStream(name).toArray()).at(-1)?.json()).toBe(2);
+  });
+
+  it('does nothing if the stream has more events than were counted', async () => {
+    const name = `grown-${action}-${deletes}`;
+    await openDialog(name);
+    await client.append(name, [{ type: 'new', data: 2 }]);
+    await visitor().press(button);
+    await visitor().sees(OUTDATED);
+    expect((await client.readStream(name).toArray()).map((event) => event.json())).toEqual([1, 2]);
+  });
+});
+
+it('deletes a stream whose events have all been removed', async () => {
+  await client.append('emptied', [{ type: 'old' }]);
+  await client.setStreamMetadata('emptied', { truncateBefore: 1 });
+  expect(await client.readStream('emptied').toArray()).toEqual([]);
+  await visitor().open('stream', { name: 'emptied' });
+  await visitor().press('Delete');
+  await visitor().press('Delete stream');
+  await visitor().page.getByText('Deleted emptied').waitFor();
+});
+
+it('keeps a filter of parked events current, and discards exactly what it has counted', async () => {
+  await client.groups.create('jobs', { stream: 'jobs', settings: { parkedPolicy: 'continue' } });
+  const stopping = new AbortController();
+  const fail = ({ type }: { type: string }): void => {
+    throw new Error(`ended with ${type}`);
+  };
+  const worker = client.consume('jobs', fail, { onError: () => ({ action: 'park' }), signal: stopping.signal });
+  onTestFinished(async () => {
+    stopping.abort();
+    await worker.finished;
+  });
+  const parked = async (): Promise<number> => (await client.groups.get('jobs')).parked;
+  await client.append(
+    'jobs',
+    ['1', '127', '1', '127', '127'].map((type) => ({ type })),
+  );
+  await expect.poll(parked).toBe(5);
+
+  await visitor().open('group', { name: 'jobs' });
+  await visitor().fill({ Stream: 'jobs' });
+  await visitor().press('Filter');
+  await visitor().follow('jobs, revision 1');
+  await visitor().press('Close');
+  await visitor().press('Replay matching');
+  await visitor().sees('get 5 matching events again');
+  await visitor().press('Replay matching');
+  await visitor().page.getByText('Replayed 5 events').waitFor();
+  await expect.poll(async () => (await visitor().column('Event')).length).toBe(5);
+
+  await visitor().press('Count by reason');
+  await visitor().seesColumn('Events', [3, 2]);
+  await visitor()
+    .page.getByRole('link', { name: /ended with 1$/ })
+    .click();
+  await visitor().seesColumn('Event', ['jobs, revision 0', 'jobs, revision 2']);
+  await visitor().inspect();
+  await visitor().press('Discard matching');
+  await visitor().sees('will never get 2 matching events');
+  await visitor().inspect();
+  await client.append('jobs', [{ type: '1' }]);
+  await expect.poll(parked).toBe(6);
+  await loseAnswer('Discard matching');
+  await visitor().press('Discard matching');
+  await visitor().seesColumn('Event', ['jobs, revision 5']);
+  expect(await parked()).toBe(4);
+
+  await visitor().press('Delete');
+  await client.append('jobs', [{ type: '1' }, { type: '1' }, { type: '1' }]);
+  await expect.poll(parked).toBe(7);
+  await visitor().press('Delete');
+  await visitor().sees(OUTDATED);
 });

@@ -62,15 +62,30 @@ export function addParkedCommands(groups: Command, terminal: Terminal): void {
       const selection = selectionOf(flags);
       if (all === Object.keys(selection).length > 0) throw new CommandFailure(NEEDS_SELECTION, EXIT.usage);
       return withClient(flags, terminal, async (client) => {
-        const which = all ? 'all' : 'the selected';
-        await confirm(`Discard ${which} parked events of consumer group "${name}"?`, flags, terminal);
-        const [selected, options] = [{ ...selection, all, releaseHeld }, { signal: terminal.interrupted }];
+        const chosen = flags.yes === true ? { ...selection, all } : await confirmed(client, name, selection, terminal);
+        const [selected, options] = [{ ...chosen, releaseHeld }, { signal: terminal.interrupted }];
         const { discarded, replayed } = await client.groups.unpark(true, name, selected, options);
         await write(terminal.stdout, `discarded: ${counted(discarded, 'event')}\n`);
         if (releaseHeld) await write(terminal.stdout, `released: ${counted(replayed, 'held event')}\n`);
         if (discarded === 0) await noteLinks(client, name, flags, terminal);
       });
     });
+}
+
+/** Asks with a count, and returns a selection of exactly the counted events. */
+async function confirmed(
+  client: GraveyarClient,
+  name: string,
+  { ids: named, before, ...filter }: ParkedSelection,
+  terminal: Terminal,
+): Promise<ParkedSelection> {
+  const ids: number[] = [];
+  for await (const { id } of client.groups.parked(name, { ...filter, signal: terminal.interrupted })) {
+    if (named?.includes(id) ?? true) ids.push(id);
+  }
+  const most = before === undefined ? '' : 'those that are old enough of ';
+  await confirm(`Discard ${most}${counted(ids.length, 'parked event')} of consumer group "${name}"?`, {}, terminal);
+  return { ids, ...(before && { before }) };
 }
 
 function addParkedFlags(command: Command): Command {

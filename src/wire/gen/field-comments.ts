@@ -671,6 +671,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "SearchParkedResponse.next": "Pass it as `after` for the next part. Not set: this is the last part.",
   "SearchParkedResponse.ReasonCount.reason": "Why the events were parked.",
   "SearchParkedResponse.ReasonCount.count": "Their number.",
+  "SearchParkedResponse.ReasonCount.ids": "Their ids, with which a replay or a discard takes exactly the events that were counted.",
   "UnparkRequest.group": "The consumer group.",
   "UnparkRequest.selection": "A discard needs a filter, or a selection with ids, before or all.",
   "UnparkRequest.filter": "Not set: any event. With a filter, the caller must be allowed to list all parked events.",

@@ -72,7 +72,7 @@ export function encodeParked({ events, next }: ParkedPage): Uint8Array {
 export function encodeMatches({ events, reasons, next }: ParkedPage): Uint8Array {
   return wire.SearchParkedResponse.encode({
     events: events.map(parkedMessage),
-    reasons: Array.from(reasons, ([reason, ids]) => ({ reason, count: ids.length })),
+    reasons: Array.from(reasons, ([reason, ids]) => ({ reason, count: ids.length, ids: [...ids] })),
     next: next ?? undefined,
   }).finish();
 }

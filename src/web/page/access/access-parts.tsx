@@ -2,7 +2,7 @@
  * What the views of users, roles and tokens share.
  */
 import type { ComponentChildren, VNode } from 'preact';
-import { get, send } from '../core/api.ts';
+import { get, OLD_LEADER, send } from '../core/api.ts';
 import { useSession } from '../core/rights.ts';
 import type { RoleJson, UserJson } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
@@ -51,7 +51,7 @@ export async function changeSeen(
   id: string,
   change: object,
 ): Promise<void> {
-  if (version === undefined) throw new Error('the leader runs a release before 0.9.0: upgrade it, or use the command');
+  if (version === undefined) throw new Error(OLD_LEADER);
   await send('PATCH', `${list}/-`, { name }, { ...change, expectedVersion: version, id });
 }
 

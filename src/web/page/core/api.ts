@@ -15,6 +15,8 @@ const ANSWER_MILLIS = 35_000;
 const ATTEMPTS_MAX = 10;
 /** The pause before a call is repeated. */
 export const RETRY_MILLIS = 1_000;
+/** The error if an answer lacks what an exact change needs. */
+export const OLD_LEADER = 'the leader runs a release before 0.9.0: upgrade it, or use the command';
 const ADDRESS = location.host + location.pathname.replace(/\/[^/]*$/, '');
 
 /** The name of the store that has answered last, or the page's address if the store has none. */
@@ -24,21 +26,20 @@ let renewal: Promise<unknown> = Promise.resolve();
 interface Refusal {
   readonly code: string;
   readonly message: string;
-  readonly details?: { readonly line?: number };
+  readonly details?: { readonly line?: number; readonly field?: string; readonly actualRevision?: number };
 }
 
 /** A call has failed. `status` is that of HTTP, or 0 if the member did not answer. */
 export class HttpApiError extends Error {
   readonly status: number;
   readonly code: string;
-  /** The line of a script that is to blame, counted from 1. */
-  readonly line: number | undefined;
+  readonly details: NonNullable<Refusal['details']>;
 
-  constructor(status: number, code: string, message: string, line?: number) {
+  constructor(status: number, code: string, message: string, details: Refusal['details'] = {}) {
     super(withLabels(message));
     this.status = status;
     this.code = code;
-    this.line = line;
+    this.details = details;
   }
 }
 
@@ -130,7 +131,7 @@ async function request(url: string, init: RequestInit, given?: string): Promise<
     if (authorization !== undefined) setCredentials(null);
   }
   const { error } = (await response.json().catch(() => ({}))) as { error?: Refusal };
-  if (error !== undefined) throw new HttpApiError(response.status, error.code, error.message, error.details?.line);
+  if (error !== undefined) throw new HttpApiError(response.status, error.code, error.message, error.details);
   // The answer is that of a proxy.
   if (response.status === 502 || response.status === 504) noAnswer();
   const advice = response.status === 401 ? ': reload the page to sign in again' : '';

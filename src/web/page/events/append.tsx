@@ -1,10 +1,9 @@
 /**
- * Appends one event. Until the form is changed or succeeds, the event keeps its id, so it is safe
- * to send it again after a failure.
+ * Appends one event. Until the form is edited, the event keeps its id, so it is appended only once.
  */
 import type { VNode } from 'preact';
-import { useRef, useState } from 'preact/hooks';
-import { randomId, send } from '../core/api.ts';
+import { useState } from 'preact/hooks';
+import { send } from '../core/api.ts';
 import type { Command } from '../core/command.ts';
 import { grouped, parseCount, parseList } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
@@ -26,31 +25,29 @@ const EXPECTED = new Map([
 
 /** Shows the form that appends an event. */
 export function Append({ params }: PageRoute): VNode {
-  const id = useRef('');
-  const [last, setLast] = useState<{ name: string; revision: number; position: number } | null>(null);
+  const [last, setLast] = useState<{ id: string; name: string; revision: number; position: number } | null>(null);
   const [expected, setExpected] = useState({ text: params.get('expect') ?? 'any' });
-  const submit = async (values: Values): Promise<void> => {
+  const submit = async (values: Values, id: string): Promise<void> => {
+    if (id === last?.id) return;
     setLast(null);
-    id.current ||= randomId();
     const name = values('stream');
     const expect = values('expect').trim();
     const expectedVersion =
       EXPECTED.get(expect) ?? parseCount(expect, 'the expected version, unless it is any, none or exists,');
-    const body = { events: [{ id: id.current, ...eventOf(values) }], expectedVersion };
+    const body = { events: [{ id, ...eventOf(values) }], expectedVersion };
     const done = await send<{ lastRevision: number; lastPosition: number }>(
       'POST',
       'streams/-/events',
       { streamId: name },
       body,
     );
-    id.current = '';
-    setLast({ name, revision: done.lastRevision, position: done.lastPosition });
+    setLast({ id, name, revision: done.lastRevision, position: done.lastPosition });
     if (expect !== 'any' && expect !== 'exists') setExpected({ text: String(done.lastRevision) });
   };
   return (
     <>
       <Heading title="Append an event" />
-      <div class="card padded narrow stack" onInput={() => (id.current = '')}>
+      <div class="card padded narrow stack">
         <Form submit={submit} button="Append" beside={(values) => <CommandButton command={commandOf(values)} />}>
           <div class="columns">
             <Field label="Stream" name="stream" value={params.get('name') ?? ''} placeholder="orders-1" required />
@@ -79,6 +76,7 @@ export function Append({ params }: PageRoute): VNode {
             <a href={link('stream', { name: last.name })}>
               Show <Text of={last.name} />
             </a>
+            , or edit the form to append another event.
           </Notice>
         )}
       </div>

@@ -9,12 +9,12 @@ import { NEW_GROUP } from '../../../domain/parked-policy.ts';
 import type { GroupNumbers, GroupSettings } from '../../../domain/consumer-group.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { isView } from '../../../security/default-acl.ts';
-import { send } from '../core/api.ts';
+import { get, send, unless } from '../core/api.ts';
 import { parseList, parseTime } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
 import type { Group } from '../core/shapes.ts';
-import { Action } from '../parts/dialog.tsx';
+import { Action, OUTDATED } from '../parts/dialog.tsx';
 import { Check, Field, Select } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
 import { Notice } from '../parts/states.tsx';
@@ -54,11 +54,11 @@ const NUMBERS: readonly (readonly [keyof GroupNumbers, string])[] = [
 /** The action that creates a consumer group, perhaps with a webhook. */
 export function NewGroup(): VNode {
   const { may } = useSession();
-  const run = async (values: Values): Promise<string | VNode> => {
+  const run = async (values: Values, id: string): Promise<string | VNode> => {
     const name = values('name');
     const settings = { ...changedSettings(values, NEW_GROUP), ...dueAtOf(values) };
     const source = waitsUntilDue(settings) ? 'delayedSource' : 'source';
-    const group = { name, [source]: sourceOf(values), ...startOf(values), settings };
+    const group = { id, name, [source]: sourceOf(values), ...startOf(values), settings };
     if (values('pushes') !== '') {
       await send('POST', 'webhooks', {}, { group, webhook: webhookOf(values) });
       return <ShownSecret secret={values('secret')} />;
@@ -89,6 +89,8 @@ export function GroupActions({ group: { name, settings, parked } }: { group: Gro
     return `Saved the consumer group ${name}`;
   };
   const remove = async (): Promise<string> => {
+    const now = await get<{ group: Group }>('groups/-', { name }).catch(unless('GROUP_NOT_FOUND'));
+    if (now !== null && now.group.parked > parked) throw new Error(OUTDATED);
     const { startFlags } = await send<{ startFlags?: string }>('DELETE', 'groups/-', { name });
     go(link('groups'), 'replace');
     return `Deleted the consumer group ${name}${startFlags === undefined ? '' : `. ${continuationText(startFlags)}`}`;

@@ -1,11 +1,13 @@
 /**
  * The parked events of a consumer group: their list, their reasons, and the actions on them.
  */
-import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import type { ComponentChildren, VNode } from 'preact';
+import { useRef, useState } from 'preact/hooks';
 import { counted } from '../../../lib/text/quantities.ts';
-import { get, send } from '../core/api.ts';
+import { get, OLD_LEADER, send } from '../core/api.ts';
+import type { QueryParameters } from '../core/api.ts';
 import { grouped } from '../core/format.ts';
+import { refresh } from '../core/refresh.ts';
 import { useSession } from '../core/rights.ts';
 import { go, here } from '../core/route.ts';
 import type { Group, StoredEvent } from '../core/shapes.ts';
@@ -23,7 +25,12 @@ import { Text, Time } from '../parts/text.tsx';
  * changes, they are loaded at once.
  */
 const PARKED_POLL_MILLIS = 10_000;
-const FILTERS = Object.entries({ stream: 'Stream', type: 'Type', reason: 'Reason contains' });
+/** The URL's `stream` names the event that is open. */
+const FIELDS = [
+  ['of', 'Stream'],
+  ['type', 'Type'],
+  ['reason', 'Reason contains'],
+] as const;
 const PAGE_EVENTS = 50;
 
 interface Parked {
@@ -34,12 +41,12 @@ interface Parked {
   readonly parkedAt: string;
 }
 
-/** The conditions by their names. Undefined: there are none. */
-type Conditions = Readonly<Record<string, string>> | undefined;
+/** The conditions that are set. `exact` is a whole reason, which only the page compares. */
+type Conditions = Readonly<Partial<Record<'of' | 'type' | 'reason' | 'exact', string>>> | undefined;
 
 interface Matches {
   readonly events: readonly Parked[];
-  readonly reasons: readonly { readonly reason: string; readonly count: number }[];
+  readonly reasons: readonly { readonly reason: string; readonly count: number; readonly ids: readonly number[] }[];
   readonly next?: number;
 }
 
@@ -47,13 +54,12 @@ interface Matches {
 export function ParkedEvents({ group, params }: { group: Group; params: URLSearchParams }): VNode {
   const mayChange = useSession().mayChange(group);
   const after = params.get('after');
-  const given = FILTERS.map(([name]) => [name, params.get(name) ?? ''] as const).filter(([, text]) => text !== '');
+  const given = [...params].filter(([name, text]) => ['of', 'type', 'reason', 'exact'].includes(name) && text !== '');
   const filter = given.length === 0 ? undefined : Object.fromEntries(given);
   const loaded = useLoad(
     (signal) => loadParked(group.name, filter, after, signal),
-    // A filter may have to read all parked events, so it is not repeated unasked.
-    [group.name, after, filter ?? group.parked],
-    filter === undefined ? PARKED_POLL_MILLIS : undefined,
+    [group.name, after, filter, group.parked],
+    PARKED_POLL_MILLIS,
   );
   const none = `No ${after === null ? '' : 'further '}${filter === undefined ? '' : 'such '}event is parked`;
   return (
@@ -62,7 +68,7 @@ export function ParkedEvents({ group, params }: { group: Group; params: URLSearc
         <h2>Parked events</h2>
         {mayChange && group.parked > 0 && <Settle group={group} filter={filter} />}
       </div>
-      {(group.parked > 0 || filter !== undefined) && <ParkedSearch group={group.name} filter={filter} />}
+      {(group.parked > 0 || filter !== undefined) && <ParkedSearch group={group} filter={filter} />}
       <Await on={loaded}>
         {({ events, more }) => [
           events.length === 0 ? (
@@ -110,15 +116,37 @@ async function loadParked(
 ): Promise<{ events: readonly Parked[]; more: boolean }> {
   const query = { group, after, pageSize: PAGE_EVENTS, payloads: 'text', payloadBytesMax: 1 };
   if (filter === undefined) return get('groups/-/parked', query, signal);
-  const { events, next } = await get<Matches>('groups/-/parked/search', { ...query, ...filter }, signal);
+  const found = await get<Matches>('groups/-/parked/search', { ...query, ...queryOf(filter) }, signal);
+  const [events, next] = [found.events.filter(({ reason }) => reason === (filter.exact ?? reason)), found.next];
   if (events.length === 0 && next !== undefined) return loadParked(group, filter, next, signal);
   return { events, more: next !== undefined };
 }
 
-function ParkedSearch({ group, filter }: { group: string; filter: Conditions }): VNode {
+function queryOf({ of: stream, type, reason, exact }: Conditions = {}): QueryParameters {
+  return { stream, type, reason: exact ?? reason };
+}
+
+/** Returns the ids of all matching events by their reasons. */
+async function loadIds(group: string, filter: Conditions, signal: AbortSignal): Promise<Map<string, number[]>> {
+  const found = new Map<string, number[]>();
+  let after: number | undefined;
+  do {
+    const query = { group, ...queryOf(filter), after, summary: true };
+    const part: Matches = await get('groups/-/parked/search', query, signal);
+    for (const { reason, count, ids } of part.reasons) {
+      if (ids.length !== count) throw new Error(OLD_LEADER);
+      if (reason === (filter?.exact ?? reason)) found.set(reason, [...(found.get(reason) ?? []), ...ids]);
+    }
+    after = part.next;
+  } while (after !== undefined);
+  return found;
+}
+
+function ParkedSearch({ group, filter }: { group: Group; filter: Conditions }): VNode {
   const [showsReasons, setShowsReasons] = useState(false);
   const submit = (values: Values): Promise<void> => {
-    go(here({ after: null, ...Object.fromEntries(FILTERS.map(([name]) => [name, values(name) || null])) }));
+    go(here({ after: null, ...Object.fromEntries(FIELDS.map(([name]) => [name, values(name) || null])) }));
+    refresh();
     return Promise.resolve();
   };
   const toggle = (): VNode => (
@@ -130,9 +158,16 @@ function ParkedSearch({ group, filter }: { group: string; filter: Conditions }):
     <>
       <Form button="Filter" submit={submit} beside={toggle}>
         <div class="columns">
-          {FILTERS.map(([name, label]) => (
-            <Field label={label} name={name} value={filter?.[name]} />
-          ))}
+          {FIELDS.map(([name, label]) =>
+            name === 'reason' && filter?.exact !== undefined ? (
+              <p>
+                The reason is exactly “<Text of={filter.exact} />
+                ”. <a href={here({ exact: null, after: null })}>Any reason</a>
+              </p>
+            ) : (
+              <Field label={label} name={name} value={filter?.[name]} />
+            ),
+          )}
         </div>
       </Form>
       {showsReasons && <Reasons group={group} filter={filter} />}
@@ -140,24 +175,18 @@ function ParkedSearch({ group, filter }: { group: string; filter: Conditions }):
   );
 }
 
-function Reasons({ group, filter }: { group: string; filter: Conditions }): VNode {
-  const load = async (signal: AbortSignal): Promise<[string, number][]> => {
-    const counts = new Map<string, number>();
-    let after: number | undefined;
-    do {
-      const part: Matches = await get('groups/-/parked/search', { group, ...filter, after, summary: true }, signal);
-      for (const { reason, count } of part.reasons) counts.set(reason, (counts.get(reason) ?? 0) + count);
-      after = part.next;
-    } while (after !== undefined);
-    return [...counts].sort((a, b) => b[1] - a[1]);
-  };
+function Reasons({ group: { name, parked }, filter }: { group: Group; filter: Conditions }): VNode {
+  const load = async (signal: AbortSignal): Promise<(readonly [string, number])[]> =>
+    [...(await loadIds(name, filter, signal))]
+      .map(([reason, ids]) => [reason, ids.length] as const)
+      .sort((a, b) => b[1] - a[1]);
   const linkTo = (reason: string): VNode => (
-    <a href={here({ reason, after: null })}>
+    <a href={here({ exact: reason, reason: null, after: null })}>
       <Text of={reason} />
     </a>
   );
   return (
-    <Await on={useLoad(load, [group, filter])}>
+    <Await on={useLoad(load, [name, parked, filter], PARKED_POLL_MILLIS)}>
       {(counts) => [
         <Table
           label="Reasons"
@@ -176,23 +205,25 @@ function Reasons({ group, filter }: { group: string; filter: Conditions }): VNod
 
 /** Replays or discards one parked event, those of a filter, or all. */
 function Settle({ group, parked, filter }: { group: Group; parked?: Parked; filter?: Conditions }): VNode {
-  const conditions = Object.entries(filter ?? {}).map(([name, text]) => `${name} "${text}"`);
-  const [scope, many] =
-    filter === undefined
-      ? [' all', `all parked events (${grouped(group.parked)} at the moment)`]
-      : [' matching', `all parked events with ${conditions.join(' and ')}`];
-  const all = parked === undefined ? scope : '';
-  const one = parked?.event === undefined ? 'this event' : eventText(parked.event);
-  const what = (
-    <strong>
-      <Text of={parked === undefined ? many : one} />
-    </strong>
-  );
+  const all = parked === undefined ? ` ${filter === undefined ? 'all' : 'matching'}` : '';
   const mayHold = group.settings.parkedPolicy === 'hold' && (parked ?? filter) !== undefined;
-  const run = async (verb: 'replay' | 'discard', releaseHeld: boolean): Promise<string> => {
-    const selection = parked === undefined ? { all: filter === undefined } : { ids: [parked.id] };
-    const discard = verb === 'discard';
-    const body = { selection, filter, discard, releaseHeld };
+  const selected = (sentence: (what: VNode) => ComponentChildren): VNode =>
+    parked === undefined ? (
+      <Counted group={group.name} filter={filter} sentence={sentence} />
+    ) : (
+      <p>
+        {sentence(
+          <strong>
+            <Text of={parked.event === undefined ? 'this event' : eventText(parked.event)} />
+          </strong>,
+        )}
+      </p>
+    );
+  const run = async (values: Values, discard: boolean): Promise<string> => {
+    if (parked === undefined && values('ids') === '') throw new Error('the events are not counted yet');
+    const releaseHeld = values('release') !== '';
+    const ids = parked === undefined ? (JSON.parse(values('ids')) as number[]) : [parked.id];
+    const body = { selection: { ids }, discard, releaseHeld };
     const { replayed, discarded } = await send<Record<'replayed' | 'discarded', number>>(
       'POST',
       'groups/-/parked/unpark',
@@ -204,24 +235,40 @@ function Settle({ group, parked, filter }: { group: Group; parked?: Parked; filt
   };
   return (
     <div class="buttons">
-      <Action label={`Replay${all}`} title="Deliver again?" run={() => run('replay', false)}>
-        <p>
-          The consumers of <Text of={group.name} /> get {what} again.
-          {mayHold && ' They also get the held events that no failed event precedes then.'}
-        </p>
+      <Action label={`Replay${all}`} title="Deliver again?" run={(values) => run(values, false)}>
+        {selected((what) => ['The consumers of ', <Text of={group.name} />, ' get ', what, ' again.'])}
+        {mayHold && <p>They also get the held events that no failed event precedes then.</p>}
       </Action>
-      <Action
-        danger
-        label={`Discard${all}`}
-        title="Discard for good?"
-        run={(values) => run('discard', values('release') !== '')}
-      >
-        <p>
-          The consumers of <Text of={group.name} /> will never get {what}. The streams do not change.
-        </p>
+      <Action danger label={`Discard${all}`} title="Discard for good?" run={(values) => run(values, true)}>
+        {selected((what) => [
+          'The consumers of ',
+          <Text of={group.name} />,
+          ' will never get ',
+          what,
+          '. The streams do not change.',
+        ])}
         {mayHold && <Check name="release">Deliver the held events that no failed event precedes then</Check>}
       </Action>
     </div>
+  );
+}
+
+/** Names the number of the selected events, and puts exactly their ids into the form. */
+function Counted(props: { group: string; filter: Conditions; sentence: (what: VNode) => ComponentChildren }): VNode {
+  const { group, filter, sentence } = props;
+  // The load is repeated when the tab returns, but the events that were shown must stay the same.
+  const first = useRef<number[] | null>(null);
+  const load = async (signal: AbortSignal): Promise<number[]> =>
+    (first.current ??= [...(await loadIds(group, filter, signal)).values()].flat());
+  return (
+    <Await on={useLoad(load, null)}>
+      {(ids) => (
+        <p>
+          {sentence(<strong>{counted(ids.length, filter === undefined ? 'parked event' : 'matching event')}</strong>)}
+          <input type="hidden" name="ids" value={JSON.stringify(ids)} />
+        </p>
+      )}
+    </Await>
   );
 }
 

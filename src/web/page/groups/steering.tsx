@@ -34,8 +34,12 @@ export function Steering({ group: { name, source, stopped } }: { group: Group })
   };
   return (
     <>
-      <Action key={verb} label={verb} title={<Text of={`${verb} the consumer group ${name}?`} />} run={toggle}>
-        <p>A stopped consumer group delivers nothing, and keeps its progress. Its consumers stay connected.</p>
+      <Action label={verb} title={<Text of={`${verb} the consumer group ${name}?`} />} run={toggle}>
+        <p>
+          {stopped === true
+            ? 'It delivers again, beginning where it was stopped.'
+            : 'A stopped consumer group delivers nothing, and keeps its progress. Its consumers stay connected.'}
+        </p>
       </Action>
       <Action label="Seek" title={<Text of={`Repeat or skip events of ${name}`} />} button="Preview" run={preview}>
         {(values) => <StartFields label="Go on" values={values} isStream={source.streamId !== undefined} />}
@@ -54,7 +58,15 @@ function ConfirmSeek({ name, plan, to }: { name: string; plan: SeekOutcome; to: 
     );
   }
   return (
-    <Form danger button="Seek" submit={() => seek(name, to).then(setOutcome).finally(refresh)}>
+    <Form
+      danger
+      button="Seek"
+      submit={(_, id) =>
+        seek(name, { ...to, id })
+          .then(setOutcome)
+          .finally(refresh)
+      }
+    >
       {plan.startWarning && <Notice tone="warning" title={plan.startWarning} />}
       <p>{seekEffects(plan)} The consumers connect again.</p>
     </Form>

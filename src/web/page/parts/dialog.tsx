@@ -13,7 +13,8 @@ import { StoreName } from './store-name.tsx';
 /** The name of the event on `document` whose detail is the text of a toast. */
 export const TOAST = 'graveyar-toast';
 
-const OUTDATED =
+/** The error of an action whose dialog shows an earlier state. */
+export const OUTDATED =
   'Somebody has created, changed or removed this meanwhile, so nothing was done. Close this dialog to see the current state.';
 
 interface DialogProps {

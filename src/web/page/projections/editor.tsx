@@ -106,7 +106,7 @@ function DraftForm({ name, saved, onDiscard }: DraftFormProps): VNode {
     if (newest.current.script === draft.script) setMarked(line);
   };
   const markError = (error: unknown): never => {
-    if (error instanceof HttpApiError && error.line !== undefined) mark(error.line);
+    if (error instanceof HttpApiError && error.details.line !== undefined) mark(error.details.line);
     throw error;
   };
   const discard = (): Promise<string> => {

@@ -15,7 +15,7 @@ export interface StreamFacts {
 }
 
 /** Loads the facts. Returns null if the stream is tombstoned. */
-export async function loadFacts(name: string, signal: AbortSignal): Promise<StreamFacts | null> {
+export async function loadFacts(name: string, signal?: AbortSignal): Promise<StreamFacts | null> {
   const edge = async (direction: string): Promise<number | undefined> => {
     const query = { streamId: name, direction, limit: 1, payloadBytesMax: 1, payloads: 'text' };
     return (await get<EventPage>('streams/-/events', query, signal).catch(unless('STREAM_NOT_FOUND')))?.events[0]

@@ -4,6 +4,7 @@
 import type { VNode } from 'preact';
 import { counted, describeDuration } from '../../../lib/text/quantities.ts';
 import { USER_STREAMS } from '../../../security/default-acl.ts';
+import { HttpApiError } from '../core/api.ts';
 import { grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
@@ -28,6 +29,7 @@ export function Stream({ params }: PageRoute): VNode {
   const name = params.get('name') ?? '';
   const loaded = useLoad((signal) => loadFacts(name, signal), name, POLL_MILLIS);
   const known = loaded.value;
+  const isHidden = loaded.error instanceof HttpApiError && loaded.error.code === 'PERMISSION_DENIED';
   const { actions, results } = useSearch(params, name);
   const may = (need: Parameters<typeof session.mayOn>[0]): boolean =>
     session.mayOn(need, name, known?.stored?.metadata?.acl);
@@ -41,8 +43,10 @@ export function Stream({ params }: PageRoute): VNode {
           </a>
         )}
         {known?.stored && may('changeMetadata') && [<EditRetention facts={known} />, <EditAcl facts={known} />]}
-        {known && may('delete') && <DeleteStream facts={known} />}
-        {known !== undefined && may('erase') && <EraseStream name={name} facts={known} mayDelete={may('delete')} />}
+        {(known ?? isHidden) && may('delete') && <DeleteStream name={name} facts={known} />}
+        {(known !== undefined || isHidden) && may('erase') && (
+          <EraseStream name={name} facts={known} mayDelete={may('delete')} />
+        )}
       </Heading>
       <Await on={loaded}>
         {(facts) =>

@@ -886,6 +886,8 @@ export interface SearchParkedResponse_ReasonCount {
   reason: string;
   /** Their number. */
   count: number;
+  /** Their ids, with which a replay or a discard takes exactly the events that were counted. */
+  ids: number[];
 }
 
 /** Replays or discards the parked events that both the selection and the filter name. */
@@ -4976,7 +4978,7 @@ export const SearchParkedResponse: MessageFns<SearchParkedResponse> = {
 };
 
 function createBaseSearchParkedResponse_ReasonCount(): SearchParkedResponse_ReasonCount {
-  return { reason: "", count: 0 };
+  return { reason: "", count: 0, ids: [] };
 }
 
 export const SearchParkedResponse_ReasonCount: MessageFns<SearchParkedResponse_ReasonCount> = {
@@ -4986,6 +4988,13 @@ export const SearchParkedResponse_ReasonCount: MessageFns<SearchParkedResponse_R
     }
     if (message.count !== 0) {
       writer.uint32(16).uint64(message.count);
+    }
+    if (message.ids.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.ids) {
+        writer.uint64(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -5018,6 +5027,24 @@ export const SearchParkedResponse_ReasonCount: MessageFns<SearchParkedResponse_R
 
             message.count = longToNumber(reader.uint64());
             continue;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.ids.push(longToNumber(reader.uint64()));
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ids.push(longToNumber(reader.uint64()));
+              }
+
+              continue;
+            }
+
+            break;
           }
         }
         if ((tag & 7) === 4 || tag === 0) {

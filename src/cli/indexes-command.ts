@@ -5,7 +5,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { CallOptions, IndexesClient } from '../client/index.ts';
 import { listArgument } from '../config/warnings/flag-warnings.ts';
-import { describeIndex, describeState } from '../domain/query/index-definition.ts';
+import { describeIndex, describeSize, describeState } from '../domain/query/index-definition.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { delay } from '../lib/clock.ts';
@@ -110,7 +110,7 @@ async function list({ indexes, flags, terminal, call }: Invocation): Promise<voi
       one.name,
       describeIndex(one),
       grouped(one.entries),
-      sizeText(one.bytes),
+      describeSize(one, sizeText),
       describeState(one, found.end),
     ]),
   );

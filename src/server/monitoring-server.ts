@@ -109,6 +109,7 @@ export async function startMonitoring(settings: Settings, parts: MonitoringParts
         ...member,
         ...open,
         ...facts,
+        registry,
         requestBytesMax,
         endpoint,
         certificates: () => certificates.map((read) => read()),

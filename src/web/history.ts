@@ -11,7 +11,7 @@ import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
 import { residentBytes } from '../lib/resident-bytes.ts';
 
 export const STEP_SECONDS = 5;
-const SAMPLES_MAX = 3600 / STEP_SECONDS;
+export const SAMPLES_MAX = 3600 / STEP_SECONDS;
 const RATES = ['eventsPerSecond', 'callsPerSecond', 'readsPerSecond', 'errorsPerSecond'] as const;
 export const SERIES = [
   ...RATES,

@@ -226,6 +226,7 @@ it('serves every route on a follower, and live events go on at another member wh
     name: follower.name,
     certificates: [{ for: 'clients' }, { for: 'members' }],
   });
+  expect(await api.ok('GET /alerts')).toEqual({ alerts: [] });
   await eventually('a sample', async () => (await api.ok<{ time: number[] }>('GET /history')).time.length > 0);
 
   const { id = '' } = (await (await (await apiOf(leader)).live('/events/live?end'))('caughtUp')).at(-1) ?? {};

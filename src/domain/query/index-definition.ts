@@ -53,6 +53,7 @@ export interface IndexStatus extends IndexDefinition {
   /** The index has all events below this position. */
   readonly end: number;
   readonly entries: number;
+  /** Its size on disk. The newest entries are only in memory. */
   readonly bytes: number;
   /** An estimate of the time until the index is ready. It is set while its build advances. */
   readonly secondsLeft?: number | undefined;
@@ -83,4 +84,9 @@ export function describeState({ state, end, reason, secondsLeft }: IndexStatus, 
   if (state === 'off' || state === 'ready') return state;
   const progress = `${state} (${describeShare(end, storeEnd, secondsLeft)})`;
   return reason === '' ? progress : `${progress}: ${reason}`;
+}
+
+/** Returns the size of an index, in the words of `format`. */
+export function describeSize({ entries, bytes }: IndexStatus, format: (bytes: number) => string): string {
+  return entries > 0 && bytes === 0 ? 'only in memory' : format(bytes);
 }

@@ -197,8 +197,10 @@ function keptTextWarnings({ text, reason, requestedBy, fields }: Request, stream
     "the requester's name": [requestedBy],
     'the name of an erased field': Object.values(fields?.all ?? {}).flat(),
   };
+  // A part of a longer number is another number.
+  const number = /^\d+$/.test(text) ? new RegExp(`(?<!\\d)0*${text}(?!\\d)`) : null;
   return Object.entries(places)
-    .filter(([, kept]) => kept.some((one) => one.toLowerCase().includes(text.toLowerCase())))
+    .filter(([, kept]) => kept.some((one) => number?.test(one) ?? one.toLowerCase().includes(text.toLowerCase())))
     .map(([place]) => `the text that you select by stays in ${place}, which the store keeps forever`);
 }
 

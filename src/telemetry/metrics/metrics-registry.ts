@@ -79,13 +79,28 @@ export class MetricsRegistry {
     return this.#fast.get(name)?.series ?? [];
   }
 
+  /** Returns the sum of each counter or gauge, or 0 if there is none. Rejects like {@link print}. */
+  async valuesOf(names: readonly string[]): Promise<number[]> {
+    await this.#readSources();
+    const valueOf = async (name: string): Promise<number> => {
+      const usual = (await this.registry.getSingleMetric(METRIC_PREFIX + name)?.get())?.values ?? [];
+      const fast = this.seriesOf(name).flatMap(([, series]) => (series instanceof NumberSeries ? [series] : []));
+      return [...usual, ...fast].reduce((sum, { value }) => sum + value, 0);
+    };
+    return Promise.all(names.map(valueOf));
+  }
+
   /** All metrics in the text format of Prometheus. Rejects when a source rejects. */
   async print(): Promise<string> {
+    await this.#readSources();
+    const usual = (await this.registry.metrics()).replace(MISNAMED_GAUGES, '$1 untyped');
+    return [usual, ...[...this.#fast.values()].map((metric) => metric.print())].join('\n');
+  }
+
+  async #readSources(): Promise<void> {
     for (const { prefix, read } of this.#sources) {
       for (const [name, value] of await read()) this.#set(prefix + name, value);
     }
-    const usual = (await this.registry.metrics()).replace(MISNAMED_GAUGES, '$1 untyped');
-    return [usual, ...[...this.#fast.values()].map((metric) => metric.print())].join('\n');
   }
 
   #set(rawName: string, value: number): void {

@@ -1,6 +1,6 @@
 /**
- * The methods that only the HTTP API has: the caller, this member, and its last hour. They are
- * bound like those of gRPC, so the same gate admits their calls. Their messages are JSON.
+ * The methods that only the HTTP API has: the caller, this member, its alerts and its last hour.
+ * They are bound like those of gRPC, so the same gate admits their calls. Their messages are JSON.
  */
 import * as z from 'zod';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
@@ -17,15 +17,18 @@ import type { AccessControl } from '../../security/access-control.ts';
 import { aclNamesOf, isAdministrator } from '../../security/decide.ts';
 import { admittingLists } from '../../security/default-acl.ts';
 import { ACTIONS, ALL_STREAMS } from '../../security/role.ts';
+import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
 import { SERIES, STEP_SECONDS } from '../history.ts';
 import type { History } from '../history.ts';
 import { writeTime } from '../json/scalars.ts';
+import { memberAlerts } from '../member-alerts.ts';
 
 /** What the methods report. Times are in microseconds since the epoch. */
 export interface MemberFacts {
   readonly access: AccessControl;
   readonly pipeline: { readonly identity: StoreIdentity | null };
   readonly history: History;
+  readonly registry: MetricsRegistry;
   readonly name: string;
   readonly storage: string;
   /** The `host:port` of gRPC, and whether it has TLS. */
@@ -43,7 +46,12 @@ export interface MemberFacts {
 }
 
 const shape = (name: string): MethodShape => ({ path: `/web/${name}`, requestStream: false, responseStream: false });
-export const MEMBER_SERVICE = { me: shape('Me'), server: shape('Server'), history: shape('History') };
+export const MEMBER_SERVICE = {
+  me: shape('Me'),
+  server: shape('Server'),
+  history: shape('History'),
+  alerts: shape('Alerts'),
+};
 
 const text = z.string();
 const time = z.string().meta({ format: 'date-time' });
@@ -93,11 +101,15 @@ const history = z.object({
   ...Object.fromEntries(SERIES.map((name) => [name, samples.describe('The value at each time, or null.')])),
 });
 
+const alert = z.object({ name: text.describe('Its name in the chart.'), text: text.describe('What it says.') });
+const alerts = z.object({ alerts: z.array(alert).describe('The alerts that the status of the cluster cannot show.') });
+
 /** The responses, by the path of the method. */
 export const MEMBER_RESPONSES: Readonly<Record<string, z.ZodType>> = {
   [MEMBER_SERVICE.me.path]: me,
   [MEMBER_SERVICE.server.path]: server,
   [MEMBER_SERVICE.history.path]: history,
+  [MEMBER_SERVICE.alerts.path]: alerts,
 };
 
 /**
@@ -114,9 +126,15 @@ export function memberMethods(facts: MemberFacts, context: CallContext): DirectM
     me: method((call) => describeCaller(facts, call, context.clock.nowMicros())),
     server: method(() => describeServer(facts, context.clock.nowMicros())),
     history: method((_, after) => ({ stepSeconds: STEP_SECONDS, ...facts.history.columns(after) })),
+    alerts: method(async () => ({ alerts: await memberAlerts(facts.registry, facts.history) })),
   };
   const { listMembers: anyUser, status } = METHOD_RULES.cluster;
-  return bindMethods(MEMBER_SERVICE, factories, { me: anyUser, server: status, history: status }, context);
+  return bindMethods(
+    MEMBER_SERVICE,
+    factories,
+    { me: anyUser, server: status, history: status, alerts: status },
+    context,
+  );
 }
 
 function describeCaller(facts: MemberFacts, { admitted }: ServedCall, now: number): z.infer<typeof me> {

@@ -161,6 +161,7 @@ export const ROUTES: readonly ApiRoute[] = [
   route('GET /cluster/clients', Cluster.listClients, 'List the clients of all members'),
   route('GET /cluster/members', Cluster.listMembers, 'List the members as the leader sees them'),
   route('GET /server', Member.server, 'Describe this member', { answer: 'member' }),
+  route('GET /alerts', Member.alerts, 'Get the alerts about this member', { answer: 'member' }),
   route('GET /history', Member.history, 'Get the last hour of this member', { answer: 'member' }),
 ];
 

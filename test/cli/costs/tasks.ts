@@ -105,6 +105,7 @@ export const READS = lines(`
   GET /cluster/members
   GET /server
   GET /history
+  GET /alerts
 `);
 
 export const WRITES = lines(`
@@ -195,6 +196,8 @@ export const ACCESS = lines(`
   users set ann --roles watcher --password-file {password}
   users change-password --password-file {password}
   users list
+  PATCH /users/absent {"expectedVersion":"none","remove":true}
+  PATCH /roles/absent {"expectedVersion":"none","remove":true}
   tokens create ann --json
   tokens list
   tokens revoke {id}

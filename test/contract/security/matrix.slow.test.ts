@@ -333,6 +333,7 @@ async function scene(): Promise<{ client: Client; service: SecuredService }> {
 const HTTP_ONLY: Readonly<Record<string, string>> = {
   '/me': 'a a a a a a a a',
   '/server': CLUSTER.status,
+  '/alerts': CLUSTER.status,
   '/history': CLUSTER.status,
   '/audit': 'd d d d d d d a',
   '/events/live': OF_STREAMS.readAll,

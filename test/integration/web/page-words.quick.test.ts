@@ -6,7 +6,8 @@ import { commandLine } from '../../../src/web/page/core/command.ts';
 import { listText, parseCount, parseList, parseTime } from '../../../src/web/page/core/format.ts';
 import type { ClusterStateJson, Member, Server } from '../../../src/web/page/core/shapes.ts';
 import { loneValues } from '../../../src/web/page/overview/lone-values.ts';
-import { problemsOf } from '../../../src/web/page/overview/problems.ts';
+import type { Group } from '../../../src/web/page/core/shapes.ts';
+import { groupProblems, problemsOf, projectionProblems } from '../../../src/web/page/overview/problems.ts';
 
 const ODD = [
   "it's",
@@ -81,7 +82,7 @@ describe('problems', () => {
       ...changes.state,
     };
     const server = { name: 'a', version: '', startedAt: now, now, notReady: null, certificates: [], ...changes.server };
-    return problemsOf({ state, members, server, groups: [] }).map(({ title }) => title);
+    return problemsOf({ state, members, server }).map(({ title }) => title);
   };
   const archive = (oldestUnarchivedMillis: number, error = '', more = {}) => ({
     state: { archive: { target: 't', oldestUnarchivedMillis, archivedEvents: 1, lost: [], error, ...more }, events: 4 },
@@ -115,6 +116,15 @@ describe('problems', () => {
   ])('%j: %s', (changes, title) => {
     expect(titles(changes)).toEqual(title === undefined ? [] : [title]);
   });
+});
+
+it.each([
+  [300_000, []],
+  [300_001, ['The consumer group g is 5 minutes behind', 'The server projection p is 5 minutes behind']],
+])('the overview reports a lag of %i ms as %j', (lagMillis, titles) => {
+  const group = { name: 'g', consumers: [{}], lagEvents: 1, parked: 0, lagMillis } as unknown as Group;
+  const projections = (['running', 'stopped'] as const).map((status) => ({ name: 'p', status, lagMillis }));
+  expect([...groupProblems([group]), ...projectionProblems(projections)].map(({ title }) => title)).toEqual(titles);
 });
 
 it('takes a time only if it names exactly one instant', () => {

@@ -23,7 +23,8 @@ interface WebOfTestOptions extends Partial<WebPolicy> {
   readonly requestBytesMax?: number;
 }
 
-const history = new History(new MetricsRegistry(), () => ({ appliedEnd: 0 }) as ClusterStatus, new ManualClock());
+const registry = new MetricsRegistry();
+const history = new History(registry, () => ({ appliedEnd: 0 }) as ClusterStatus, new ManualClock());
 
 /** Starts it. A service without `access` has no `/me`. */
 export async function webOfTest(
@@ -38,6 +39,7 @@ export async function webOfTest(
   web.serve({
     ...{ handlers: server.handlers, pipeline, access: access as AccessControl, history, requestBytesMax, notReady },
     ...{ name: 'node-1', storage: 'rocksdb', endpoint: address, tls: false, startedAt: 0, auditRetentionMillis: 0 },
+    registry,
     awaitsImport: false,
     certificates: () => [],
   });

@@ -14,6 +14,7 @@ import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/c
 import { dueAtConflict, plainDueAt } from '../../../domain/due-at.ts';
 import { impliedPolicy, NEW_GROUP } from '../../../domain/parked-policy.ts';
 import { limits } from '../../../domain/limits.ts';
+import { streamPrefixOf } from '../../../domain/query/filter.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
 import { invalidArgument, validateEventId, validateText } from '../../../domain/validate/validate-text.ts';
 import type { GroupStart, GroupCreation } from '../../../jobs/consumer-groups/consumer-groups.ts';
@@ -155,7 +156,16 @@ function toSource(message: SourceMessage | undefined, field: string): GroupSourc
           includeSystem: kind.all.includeSystem,
         };
   validateGroupSource(source, field);
+  if (source.kind === 'all') refuseWildcard(source.filter, `${field}.all.filter`);
   return source;
+}
+
+/** Grants write a prefix with a star. A consumer group with that prefix would silently get nothing. */
+function refuseWildcard(filter: Filter | null, field: string): void {
+  const [name, prefix] = filter?.kind === 'type-prefix' ? ['type', filter.prefix] : ['stream', streamPrefixOf(filter)];
+  if (!prefix.endsWith('*')) return;
+  const allowed = 'the prefix without it, or a regular expression for a real "*"';
+  throw invalidArgument(`${field}.${name}_prefix`, 'ends with "*", which is no wildcard here', allowed);
 }
 
 function toStart(start: CreateGroupRequest['start']): GroupStart {

@@ -16,7 +16,7 @@ import { randomId } from '../core/api.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
 import type { PageRoute } from '../core/route.ts';
-import { CommandButton } from '../parts/copy.tsx';
+import { CommandButton, CommandLine } from '../parts/copy.tsx';
 import { Dialog } from '../parts/dialog.tsx';
 import { Field, Form } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
@@ -40,6 +40,8 @@ interface DryRun extends Selection {
   readonly found: Matches;
   /** The names of the fields to erase. Without any, the events lose all their content. */
   readonly only: readonly string[];
+  /** The value, or the tag without its kind. */
+  readonly value: string;
   /** What the browser may keep. */
   readonly kept: { readonly reason: string; readonly requester: string };
 }
@@ -85,7 +87,7 @@ function SelectionForm(): VNode {
     const kept = { reason: unlessNamed(values('reason')), requester: unlessNamed(user) };
     const named = fieldFlags(values) ?? {};
     const shown = { flags: { ...selection.flags, ...named }, only: Object.values<string[]>(named).flat() };
-    setDryRun({ ...selection, ...shown, request, kept, found: await run(request) });
+    setDryRun({ ...selection, ...shown, request, value, kept, found: await run(request) });
   };
   const scanBox = card.current?.querySelector<HTMLInputElement>('[name=scan]:not(:checked)');
   const scan = (): void => {
@@ -128,7 +130,7 @@ function SelectionForm(): VNode {
   );
 }
 
-function NoMatch({ text, found, children }: DryRun & { children: ComponentChildren }): VNode {
+function NoMatch({ text, found, value, children }: DryRun & { children: ComponentChildren }): VNode {
   const { lineage } = useSession();
   const { warnings, earlierPosition: position } = found;
   return (
@@ -138,6 +140,7 @@ function NoMatch({ text, found, children }: DryRun & { children: ComponentChildr
         Nothing would be erased. Case matters, numbers must be written as they are stored, and there are no wildcards.
       </p>
       <Limits of={warnings.filter((warning) => warning !== NO_MATCH)} />
+      <NearMatches found={found} value={value} />
       <div class="buttons">
         {position !== undefined && <a href={link('forget', { position, lineage })}>Follow the earlier erasures</a>}
         {children}
@@ -152,6 +155,7 @@ function Confirmation({
   flags,
   found,
   only,
+  value,
   kept,
   children,
 }: DryRun & { children: ComponentChildren }): VNode {
@@ -200,6 +204,7 @@ function Confirmation({
     <Form danger submit={submit} button="Erase for good" beside={beside}>
       <Facts as="list" of={facts} />
       <Limits of={found.warnings} />
+      <NearMatches found={found} value={value} />
       <p>
         You lose <Text of={only.join(', ') || 'the data, metadata and tags'} /> of all events that match when you
         confirm. {STAYS}
@@ -207,6 +212,17 @@ function Confirmation({
       <Field label={`Type “${phrase}” to confirm`} name="phrase" required />
       {progress}
     </Form>
+  );
+}
+
+/** A search in the page would put the value into the browser's history, and into logs of proxies. */
+function NearMatches({ found: { near }, value }: Pick<DryRun, 'found' | 'value'>): VNode | null {
+  if ((near?.elsewhere ?? 0) + (near?.otherSpelling ?? 0) === 0) return null;
+  return (
+    <>
+      <p>This command lists all events that contain the value, including those that the erasure leaves:</p>
+      <CommandLine command={{ verb: 'read', flags: { all: true, text: value } }} />
+    </>
   );
 }
 

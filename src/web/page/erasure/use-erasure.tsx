@@ -89,6 +89,6 @@ async function sumPages(
     show(page, sum.add(page).events);
     signal.throwIfAborted();
   } while (page.nextPageToken !== '');
-  const { events, streamIds, hasHiddenStreams, mayHaveErasedMore, isUnscanned, types, warnings } = sum;
-  return { ...page, events, streamIds, hasHiddenStreams, mayHaveErasedMore, isUnscanned, types, warnings };
+  const { events, streamIds, hasHiddenStreams, mayHaveErasedMore, isUnscanned, types, warnings, near } = sum;
+  return { ...page, events, streamIds, hasHiddenStreams, mayHaveErasedMore, isUnscanned, types, warnings, near };
 }

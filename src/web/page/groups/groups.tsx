@@ -9,7 +9,7 @@ import { here, link } from '../core/route.ts';
 import type { PageRoute } from '../core/route.ts';
 import type { Group } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
-import { isUnattended } from '../overview/problems.ts';
+import { isBehind, isUnattended } from '../overview/problems.ts';
 import { CommandButton, CommandLine } from '../parts/copy.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Await, Empty } from '../parts/states.tsx';
@@ -21,7 +21,7 @@ const POLL_MILLIS = 2_000;
 
 /** Lists the consumer groups. */
 export function Groups({ params }: PageRoute): VNode {
-  const { may } = useSession();
+  const { may, administrator } = useSession();
   const after = params.get('after');
   const loaded = useLoad(
     (signal) => get<{ groups: Group[]; more: boolean }>('groups', { after }, signal),
@@ -38,7 +38,8 @@ export function Groups({ params }: PageRoute): VNode {
         {({ groups, more }) => (
           <>
             {groups.length === 0 ? (
-              <Empty title="There are no consumer groups">
+              <Empty title={`There are no consumer groups${administrator ? '' : ' that you may see'}`}>
+                {!administrator && <p>Seeing one needs the actions read and group-consume on all its streams.</p>}
                 <p>A consumer group shares events among its consumers, and parks those that keep failing.</p>
                 {may('group-admin') && (
                   <CommandLine
@@ -118,6 +119,7 @@ function GroupState({ group }: { group: Group }): VNode {
   if (stall !== undefined) return <Badge tone="bad">stalled</Badge>;
   if (group.sourceWarning !== undefined) return <Badge tone="warning">check its stream</Badge>;
   if (isUnattended(group)) return <Badge tone="warning">needs a consumer</Badge>;
+  if (isBehind(group)) return <Badge tone="warning">behind</Badge>;
   if (webhook !== undefined && consumers.length > 0) return <Badge tone="good">pushing</Badge>;
   return consumers.length === 0 ? <Badge>no consumers</Badge> : <Badge tone="good">running</Badge>;
 }

@@ -9,6 +9,7 @@ import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
 import type { ClusterStateJson, Group, Member, PeriodJson, Server } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
+import type { LoadState } from '../core/use-load.ts';
 import { FirstAppend } from '../events/append.tsx';
 import { CommandButton, CommandLine } from '../parts/copy.tsx';
 import { Heading } from '../parts/heading.tsx';
@@ -16,50 +17,80 @@ import { Await, Notice } from '../parts/states.tsx';
 import { Table } from '../parts/table.tsx';
 import { Badge, Facts, Text, Time } from '../parts/text.tsx';
 import { Charts } from './charts.tsx';
-import { problemsOf } from './problems.ts';
-import type { StoreHealth } from './problems.ts';
+import { groupProblems, problemsOf, projectionProblems } from './problems.ts';
+import type { HealthProblem, ProjectionHealth, StoreHealth } from './problems.ts';
 
 const POLL_MILLIS = 2_000;
-/** Counting the lag of consumer groups costs the leader more. */
-const GROUPS_POLL_MILLIS = 15_000;
+/** Counting lags and reading metrics cost more. */
+const SLOW_POLL_MILLIS = 15_000;
 /** Users and the audit are events too, so a store with fewer than these may still be empty. */
 const FEW_EVENTS = 1_000;
 const LEADER_MILLIS = 3_000;
+/** Claims end after this silence, which is before the frame reports that the member is gone. */
+const SILENCE_MILLIS = 6_000;
+
+type Checked = LoadState<HealthProblem[]>;
 
 /** Shows the store's problems, figures, members and charts. */
 export function Overview(): VNode {
-  const mayList = useSession().may('group-consume');
+  const { may } = useSession();
   const loaded = useLoad(loadHealth, null, POLL_MILLIS);
-  const listed = useLoad(
-    async (signal) => (mayList ? get<{ groups: Group[] }>('groups', { pageSize: 1_000 }, signal) : null),
-    mayList,
-    GROUPS_POLL_MILLIS,
-  );
+  const useProblems = (isAllowed: boolean, load: (signal: AbortSignal) => Promise<HealthProblem[]>): Checked =>
+    useLoad(async (signal) => (isAllowed ? load(signal) : []), isAllowed, SLOW_POLL_MILLIS);
+  const checks = {
+    'consumer groups': useProblems(may('group-consume'), loadGroupProblems),
+    'server projections': useProblems(may('projection-read'), async (signal) =>
+      projectionProblems((await get<{ projections: ProjectionHealth[] }>('projections', {}, signal)).projections),
+    ),
+    'metrics of this member': useProblems(true, loadAlerts),
+  };
+  const isKnown = loaded.error === undefined;
   return (
     <>
       <Heading title="Overview">
         <CommandButton command={{ verb: 'cluster status' }} />
       </Heading>
       <Await on={loaded}>
-        {(value) => {
-          const health = { ...value, groups: listed.value?.groups ?? [] };
-          return (
-            <>
-              {loaded.error === undefined && <Problems health={health} />}
-              {health.state.events < FEW_EVENTS && <Invitation events={health.state.events} />}
-              <Figures {...health} />
-              <Members {...health} />
-              <Restorable {...health} />
-              <Charts member={health.server.name} />
-            </>
-          );
-        }}
+        {(health) => (
+          <>
+            {isKnown ? (
+              <Problems health={health} checks={checks} />
+            ) : (
+              <Notice tone="warning" title="The health of the store is unknown" />
+            )}
+            {health.state.events < FEW_EVENTS && <Invitation events={health.state.events} />}
+            {isKnown && <Figures {...health} />}
+            <Members {...health} members={isKnown ? health.members : null} />
+            <Restorable {...health} />
+            <Charts member={health.server.name} />
+          </>
+        )}
       </Await>
     </>
   );
 }
 
-async function loadHealth(signal: AbortSignal): Promise<Omit<StoreHealth, 'groups'>> {
+async function loadGroupProblems(signal: AbortSignal): Promise<HealthProblem[]> {
+  const groups: Group[] = [];
+  for (;;) {
+    const query = { pageSize: 1_000, after: groups.at(-1)?.name };
+    const page = await get<{ groups: Group[]; more: boolean }>('groups', query, signal);
+    groups.push(...page.groups);
+    if (!page.more) return groupProblems(groups);
+  }
+}
+
+async function loadAlerts(signal: AbortSignal): Promise<HealthProblem[]> {
+  const { alerts } = await get<{ alerts: { name: string; text: string }[] }>('alerts', {}, signal);
+  return alerts.map(({ name, text }) => ({
+    tone: name === 'GraveyarDamagedData' ? 'bad' : 'warning',
+    title: `The member that serves this page ${text}`,
+    advice: `See ${name} in docs/operating/monitoring.md.`,
+  }));
+}
+
+async function loadHealth(left: AbortSignal): Promise<StoreHealth> {
+  const signal = AbortSignal.any([left, AbortSignal.timeout(SILENCE_MILLIS)]);
   const ofLeader = get<{ members: Member[] }>('cluster/members', { timeoutMillis: LEADER_MILLIS }, signal).catch(
     (error: unknown) => {
       if (error instanceof HttpApiError && error.status >= 500) return null;
@@ -75,18 +106,29 @@ async function loadHealth(signal: AbortSignal): Promise<Omit<StoreHealth, 'group
   return { state, server, members: hasLeader ? listed.members : null };
 }
 
-function Problems({ health }: { health: StoreHealth }): VNode {
-  const problems = problemsOf(health);
+function Problems({ health, checks }: { health: StoreHealth; checks: Record<string, Checked> }): VNode {
+  const { administrator } = useSession();
+  const others = Object.entries(checks).flatMap(([subject, { value = [], error }]): HealthProblem[] =>
+    error === undefined
+      ? value
+      : [{ tone: 'warning', title: `The state of the ${subject} is unknown`, advice: error.message }],
+  );
+  const problems = problemsOf(health, others);
   const count = health.members?.length ?? 0;
+  const limits = [
+    count > 1 && 'Damaged data, failing calls, the clock and the growth of the disk are checked only on this member.',
+    !administrator && 'Consumer groups and server projections that you may not see are not checked.',
+  ];
   return (
     <>
-      {problems.every(({ tone, group }) => tone === 'warning' && group !== undefined) && (
-        <Notice tone="good" title={count === 1 ? 'The server is healthy' : `All ${count} members are healthy`} />
+      {problems.length === 0 && Object.values(checks).every(({ value }) => value !== undefined) && (
+        <Notice tone="good" title={count === 1 ? 'The server is healthy' : `All ${count} members are healthy`}>
+          {limits.filter(Boolean).join(' ')}
+        </Notice>
       )}
-      {problems.map(({ tone, title, advice, command, group }) => (
+      {problems.map(({ tone, title, advice, command, link: to }) => (
         <Notice key={title} tone={tone} title={<Text of={title} />}>
-          <Text of={advice} />{' '}
-          {group !== undefined && <a href={link('group', { name: group })}>Show the consumer group</a>}
+          <Text of={advice} /> {to && <a href={link(to.view, { name: to.name })}>{to.text}</a>}
           {command && <CommandLine command={command} />}
         </Notice>
       ))}

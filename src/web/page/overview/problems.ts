@@ -2,6 +2,7 @@
  * What is wrong with a store, in plain words, and what to do about it. Pure, and independent of the
  * DOM.
  */
+import type { ServerProjection } from '../../../domain/server-projection.ts';
 import { describeSlowDisk } from '../../../domain/slow-disk.ts';
 import { describeSnapshot, describeStuck, faultOf } from '../../../domain/stuck-member.ts';
 import { counted, describeShare } from '../../../lib/text/quantities.ts';
@@ -11,18 +12,21 @@ import type { ClusterStateJson, Group, Member, Server } from '../core/shapes.ts'
 
 const CERTIFICATE_WARNING_MILLIS = 30 * 86_400_000;
 const ARCHIVE_WARNING_MILLIS = 60_000;
-/**
- * Problems are shown for at most this many consumer groups. More would hide the rest of the
- * overview.
- */
-const GROUPS_MAX = 3;
+const LAG_WARNING_MILLIS = 300_000;
+/** At most this many consumer groups, and as many projections, are named. More would hide the rest. */
+const NAMED_MAX = 3;
+const KINDS = { group: 'consumer group', projection: 'server projection' } as const;
 
 export interface StoreHealth {
   readonly state: ClusterStateJson;
   /** The members as the leader sees them, or null if no leader has answered. */
   readonly members: readonly Member[] | null;
   readonly server: Server;
-  readonly groups: readonly Group[];
+}
+
+/** What the overview needs of a server projection. */
+export interface ProjectionHealth extends Pick<ServerProjection, 'name' | 'status' | 'lagMillis'> {
+  readonly error?: string;
 }
 
 export interface HealthProblem {
@@ -30,8 +34,8 @@ export interface HealthProblem {
   readonly title: string;
   readonly advice: string;
   readonly command?: Command;
-  /** The consumer group that the problem is about. */
-  readonly group?: string;
+  /** The view that shows more. */
+  readonly link?: { readonly text: string; readonly view: string; readonly name?: string };
 }
 
 const bad = (title: string, advice: string, rest: Partial<HealthProblem> = {}): HealthProblem => ({
@@ -43,18 +47,49 @@ const bad = (title: string, advice: string, rest: Partial<HealthProblem> = {}): 
 const warning = (title: string, advice: string, rest: Partial<HealthProblem> = {}): HealthProblem =>
   bad(title, advice, { tone: 'warning', ...rest });
 
-/** Returns all problems, the bad ones first. */
-export function problemsOf(health: StoreHealth): HealthProblem[] {
-  const { state, members, server, groups } = health;
+/** Returns the problems of the members and `others`, the bad ones first. */
+export function problemsOf(health: StoreHealth, others: readonly HealthProblem[] = []): HealthProblem[] {
+  const { state, members, server } = health;
   const problems = [
     ...ofCluster(health),
     ...(members ?? []).flatMap((member) => ofMember(member, state)),
     ...(members ?? state.members).flatMap(ofSlowDisk),
     ...ofArchive(state),
     ...ofCertificates(server),
-    ...groups.flatMap(ofGroup).toSorted(badFirst).slice(0, GROUPS_MAX),
+    ...others,
   ];
   return problems.toSorted(badFirst);
+}
+
+/** Returns the problems of consumer groups. */
+export function groupProblems(groups: readonly Group[]): HealthProblem[] {
+  return worstOf('group', groups, ofGroup);
+}
+
+/** Returns the problems of server projections. */
+export function projectionProblems(projections: readonly ProjectionHealth[]): HealthProblem[] {
+  return worstOf('projection', projections, ({ name, status, error, lagMillis }) => {
+    const subject = `The server projection ${name} is`;
+    if (status === 'faulted' || status === 'blocked') return [bad(`${subject} ${status}`, error ?? '')];
+    const lags = status !== 'stopped' && isBehind({ lagMillis });
+    return lags ? [warning(`${subject} ${age(lagMillis)} behind`, 'Its state lacks the newer events.')] : [];
+  });
+}
+
+function worstOf<Item extends { readonly name: string }>(
+  view: keyof typeof KINDS,
+  items: readonly Item[],
+  ofItem: (item: Item) => HealthProblem[],
+): HealthProblem[] {
+  const kind = KINDS[view];
+  const all = items.flatMap((item) =>
+    ofItem(item).map((problem) => ({ ...problem, link: { text: `Show the ${kind}`, view, name: item.name } })),
+  );
+  const troubled = [...Map.groupBy(all.toSorted(badFirst), ({ link }) => link.name).values()];
+  const more = troubled.length - NAMED_MAX;
+  const title = `${counted(more, `more ${kind} has`, `more ${kind}s have`)} problems`;
+  const rest = warning(title, '', { link: { text: `Show all ${kind}s`, view: `${view}s` } });
+  return [...troubled.slice(0, NAMED_MAX).flat(), ...(more > 0 ? [rest] : [])];
 }
 
 function badFirst(one: HealthProblem, other: HealthProblem): number {
@@ -182,15 +217,24 @@ export function isUnattended({ consumers, lagEvents, webhook, stopped }: Group):
   return consumers.length === 0 && lagEvents > 0 && webhook === undefined && stopped !== true;
 }
 
+/** Returns whether the oldest event has waited so long that an alert would fire. */
+export function isBehind({ lagMillis }: Pick<Group, 'lagMillis'>): boolean {
+  return lagMillis > LAG_WARNING_MILLIS;
+}
+
 function ofGroup(status: Group): HealthProblem[] {
   const { name: group, stall, parked, lagMillis } = status;
   const subject = `The consumer group ${group}`;
-  if (stall !== undefined) return [bad(`${subject} is stalled`, stall.message, { group })];
+  if (stall !== undefined) return [bad(`${subject} is stalled`, stall.message)];
   const toStart = `The oldest event has waited ${age(lagMillis)}. Start a consumer, or delete the consumer group.`;
   const toSettle = `Remove the cause, and then replay or discard ${parked === 1 ? 'it' : 'them'}.`;
   return [
-    status.stopped === true && warning(`${subject} is stopped`, 'It delivers nothing until you start it.', { group }),
-    isUnattended(status) && warning(`${subject} has work, but no consumer`, toStart, { group }),
-    parked > 0 && warning(`${subject} has ${counted(parked, 'parked event')}`, toSettle, { group }),
+    status.stopped === true && warning(`${subject} is stopped`, 'It delivers nothing until you start it.'),
+    isUnattended(status) && warning(`${subject} has work, but no consumer`, toStart),
+    status.stopped !== true &&
+      !isUnattended(status) &&
+      isBehind(status) &&
+      warning(`${subject} is ${age(lagMillis)} behind`, 'Check its consumers, or add some.'),
+    parked > 0 && warning(`${subject} has ${counted(parked, 'parked event')}`, toSettle),
   ].filter((problem) => problem !== false);
 }

@@ -40,7 +40,7 @@ const TONES: Record<ServerProjectionStatus, Tone> = {
 
 /** Lists the projections that the user may read. */
 export function Projections(): VNode {
-  const { may } = useSession();
+  const { may, administrator } = useSession();
   const loaded = useLoad((signal) => get<{ projections: Projection[] }>('projections', {}, signal), null, POLL_MILLIS);
   return (
     <>
@@ -55,7 +55,7 @@ export function Projections(): VNode {
       <Await on={loaded}>
         {({ projections }) =>
           projections.length === 0 ? (
-            <Empty title="There are no server projections">
+            <Empty title={`There are no server projections${administrator ? '' : ' that you may see'}`}>
               <p>A server projection runs your script over the events, and keeps its result up to date.</p>
               {may('projection-admin') && <CommandLine command={{ verb: 'projections create totals totals.js' }} />}
             </Empty>

@@ -2,7 +2,7 @@
  * The indexes of the member that serves the page.
  */
 import type { VNode } from 'preact';
-import { describeIndex, describeState } from '../../../domain/query/index-definition.ts';
+import { describeIndex, describeSize, describeState } from '../../../domain/query/index-definition.ts';
 import type { IndexList } from '../../../domain/query/index-definition.ts';
 import { get } from '../core/api.ts';
 import { grouped, size } from '../core/format.ts';
@@ -45,7 +45,7 @@ export function Indexes(): VNode {
                   ),
                 ],
                 ['Entries', ({ entries }) => grouped(entries), 'number'],
-                ['Size', ({ bytes }) => size(bytes), 'number'],
+                ['Size', (one) => describeSize(one, size), 'number'],
               ]}
             />
             <p class="note">

@@ -197,6 +197,7 @@ it('sets up a webhook, whose secret is shown once', async () => {
   await visitor.press('Create');
   expect(await push(await copySecret())).toBe('sesame');
   await visitor.follow('courier');
+  await visitor.sees(/1 request, the last at \d{4}-/);
   await visitor.press('Change webhook');
   await visitor.fill({ 'Requests at once': '2' });
   await visitor.press('Save');

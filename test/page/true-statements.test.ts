@@ -87,6 +87,7 @@ it.each([
   await dryRun('A tag', { Tag: `customer:${id}` });
   expect(await count('stays in a stream id')).toBe(warnings);
   await visitor().sees('The store keeps the id, ACL and retention of each stream');
+  await visitor().front.getByText('List the events that contain').click();
   await visitor().sees(`graveyar read --all --text ${id}`);
   await visitor().inspect();
 });

@@ -45,6 +45,10 @@ export interface Webhook {
    * changed.
    */
   readonly hasAccepted?: boolean | undefined;
+  /** If so, the number of accepted requests, and the time of the last one in ISO 8601. */
+  readonly acceptedRequests?: number | undefined;
+  /** See `acceptedRequests`. */
+  readonly lastAcceptedAt?: string | undefined;
 }
 
 const NUMBERS = ['overlapMillis', 'batchMax', 'requestsMax'] as const;

@@ -26,7 +26,7 @@ export interface ConsumerStatus extends Readonly<Pick<GroupConsumer, 'delivered'
 }
 
 /** The current status of a consumer group. */
-export interface GroupStatus extends GroupStats, Readonly<Pick<ServedGroup, 'hasAccepted'>> {
+export interface GroupStatus extends GroupStats, Readonly<Pick<ServedGroup, 'accepted'>> {
   readonly definition: GroupDefinition;
   /** How much longer the previous secret of the webhook also signs. */
   readonly overlapMillis: number;
@@ -141,7 +141,7 @@ function statusOf(parts: LagParts, { group, facts, unsettled }: Progress, due: D
   return {
     ...facts,
     definition: group.definition,
-    hasAccepted: group.hasAccepted,
+    accepted: group.accepted,
     delivered: group.delivered,
     overlapMillis: Math.max(0, Math.ceil((overlapUntil - parts.clock.nowMicros()) / 1000)),
     settledUntil: settledUntil(unsettled),

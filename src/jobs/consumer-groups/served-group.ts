@@ -37,8 +37,8 @@ export class ServedGroup {
   isDeleted = false;
   /** Whether the consumer group is paused for a change of its definition. */
   isChanging = false;
-  /** Whether the receiver has accepted an event since the webhook was last started. */
-  hasAccepted = false;
+  /** The requests that the receiver has accepted since the webhook was last started, if any. */
+  accepted: { readonly requests: number; readonly lastMicros: number } | null = null;
   lag: GroupLag;
   due: DueStatus;
   /** It is null without due times. */
@@ -98,7 +98,7 @@ export class ServedGroup {
     const { webhook = null } = this.definition;
     if (this.#pushing !== null) {
       this.#pushing.abort();
-      this.hasAccepted = false;
+      this.accepted = null;
       for (const reason of ['receiver', 'webhook', 'rights', 'hidden-stream'] as const) this.stalls.set(reason, null);
     }
     if (webhook === null || this.isDeleted || this.#signal.aborted) return;

@@ -145,7 +145,8 @@ export class Webhooks implements GroupWebhooks {
       const count = observer.of(name);
       const observe: PusherParts['observe'] = (outcome, millis) => {
         count(outcome, millis);
-        if (outcome === 'accepted' && !signal.aborted) group.hasAccepted = true;
+        if (outcome !== 'accepted' || signal.aborted) return;
+        group.accepted = { requests: (group.accepted?.requests ?? 0) + 1, lastMicros: network.clock.nowMicros() };
       };
       // Receivers check the time of a signature, so it must not follow the clock of a test store.
       const { clock } = network;

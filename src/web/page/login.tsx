@@ -3,6 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { lastSignIn } from './core/api.ts';
 import { basicHeader, signIn, signOutFailure } from './core/sign-in.ts';
 import { Field, Form } from './parts/form.tsx';
 import type { Values } from './parts/form.tsx';
@@ -29,6 +30,11 @@ export function Login(): VNode {
       <span class="brand">graveyar_db</span>
       <StoreName />
       <Heading title="Sign in" />
+      {lastSignIn.endedBy !== null && (
+        <Notice tone="warning" title="Your sign-in has ended">
+          The reason: <Text of={lastSignIn.endedBy} />.
+        </Notice>
+      )}
       {signOutFailure !== null && (
         <Notice tone="warning" title="This browser is signed out, but the store did not confirm it">
           <Text of={signOutFailure} />. The sign-in token expires within 12 hours.

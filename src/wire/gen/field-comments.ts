@@ -699,6 +699,8 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "Webhook.overlapMillis": "How much longer the previous secret also signs.",
   "Webhook.version": "An opaque value that changes with the URL, the headers, the secrets and the authorities.",
   "Webhook.hasAccepted": "Whether the receiver has accepted an event from this leader since the consumer group last changed.",
+  "Webhook.acceptedRequests": "The number of requests that it has accepted in that time. Not set: none.",
+  "Webhook.lastAcceptedAt": "When it has accepted the last of them, as text in ISO 8601.",
   "CreateWebhookRequest.group": "The consumer group.",
   "CreateWebhookRequest.webhook": "Its webhook.",
   "CreateWebhookResponse.sourceWarning": "It is set if the source is likely a mistake, such as the stream $ce-order. It says what to do.",

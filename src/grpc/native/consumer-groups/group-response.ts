@@ -50,7 +50,7 @@ function timeMessage(micros: number): ConsumerGroup['fromTime'] {
 
 function webhookMessage(
   { webhook = null }: GroupStatus['definition'],
-  { overlapMillis, hasAccepted }: Pick<GroupStatus, 'overlapMillis' | 'hasAccepted'>,
+  { overlapMillis, accepted }: Pick<GroupStatus, 'overlapMillis' | 'accepted'>,
 ): ConsumerGroup['webhook'] {
   if (webhook === null) return undefined;
   // The secrets are hashed in encrypted form, so nobody can guess them without the server's key.
@@ -61,7 +61,9 @@ function webhookMessage(
     owner: webhook.owner.user,
     hasAuthority: webhook.authority !== '',
     overlapMillis,
-    hasAccepted,
+    hasAccepted: accepted !== null,
+    acceptedRequests: accepted?.requests,
+    lastAcceptedAt: accepted === null ? undefined : new Date(accepted.lastMicros / 1000).toISOString(),
   };
 }
 

@@ -21,6 +21,8 @@ const ADDRESS = location.host + location.pathname.replace(/\/[^/]*$/, '');
 
 /** The name of the store that has answered last, or the page's address if the store has none. */
 export let storeName = ADDRESS;
+/** Why the store has refused the credentials that the page had. A new sign-in clears it. */
+export const lastSignIn: { endedBy: string | null } = { endedBy: null };
 let renewal: Promise<unknown> = Promise.resolve();
 
 interface Refusal {
@@ -123,19 +125,24 @@ async function request(url: string, init: RequestInit, given?: string): Promise<
   if (response.ok || response.status === 401)
     storeName = decodeURIComponent(response.headers.get(STORE_NAME) ?? '') || ADDRESS;
   if (response.ok) return response;
+  const { error } = (await response.json().catch(() => ({}))) as { error?: Refusal };
   // Only reads count, because a change of the password gets this status for a typing error too.
   if (response.status === 401 && given === undefined && init.method === undefined) {
     await renewal;
     if (authorization !== currentCredentials()?.header) return request(url, init);
     // Credentials that were refused are not sent again: the server delays those who guess.
-    if (authorization !== undefined) setCredentials(null);
+    if (authorization !== undefined) endSignIn(error);
   }
-  const { error } = (await response.json().catch(() => ({}))) as { error?: Refusal };
   if (error !== undefined) throw new HttpApiError(response.status, error.code, error.message, error.details);
   // The answer is that of a proxy.
   if (response.status === 502 || response.status === 504) noAnswer();
   const advice = response.status === 401 ? ': reload the page to sign in again' : '';
   throw new HttpApiError(response.status, '', `the answer was HTTP ${response.status}${advice}`);
+}
+
+function endSignIn(refusal: Refusal | undefined): void {
+  lastSignIn.endedBy = refusal?.message ?? 'it is no longer valid';
+  setCredentials(null);
 }
 
 function noAnswer(): never {

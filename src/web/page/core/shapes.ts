@@ -176,6 +176,9 @@ export interface WebhookJson {
   readonly refusals: readonly number[];
   readonly owner: string;
   readonly overlapMillis: number;
+  readonly hasAccepted?: boolean;
+  readonly acceptedRequests?: number;
+  readonly lastAcceptedAt?: string;
 }
 
 export interface RoleJson {

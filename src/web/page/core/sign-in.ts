@@ -5,7 +5,7 @@
  * then. The credentials stay in the tab's memory until the store can issue a sign-in token.
  */
 import { sleep } from '../time.ts';
-import { get, send, sendAs, unless, whileRenewing } from './api.ts';
+import { get, lastSignIn, send, sendAs, unless, whileRenewing } from './api.ts';
 import { currentCredentials, isUnsaved, setCredentials } from './credentials.ts';
 import type { PageCredentials } from './credentials.ts';
 import { refresh } from './refresh.ts';
@@ -27,6 +27,7 @@ export function basicHeader(user: string, password: string): string {
 export async function signIn(header: string): Promise<void> {
   const { by = '' } = await get<Me>('me', {}, undefined, header);
   signOutFailure = null;
+  lastSignIn.endedBy = null;
   // The store keeps no tokens for the user of a JWT. Its issuer decides how long it lasts.
   if (by === 'jwt' && header.startsWith('Bearer ')) setCredentials({ header, by }, 'saved');
   else await exchange({ header, by }, PAUSE_MILLIS.first);
@@ -64,7 +65,8 @@ export async function signOut(): Promise<void> {
 export function changePassword(user: string, currentPassword: string, newPassword: string): Promise<void> {
   const isByPassword = currentCredentials()?.by === 'password';
   return whileRenewing(async () => {
-    await send('POST', 'password', {}, { currentPassword, newPassword });
+    const done = await send('POST', 'password', {}, { currentPassword, newPassword }).catch(unless('UNAUTHENTICATED'));
+    if (done === null) throw new Error('the current password is wrong, or your sign-in has ended');
     if (isByPassword) await exchange({ header: basicHeader(user, newPassword), by: 'password' }, PAUSE_MILLIS.first);
   });
 }

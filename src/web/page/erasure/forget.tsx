@@ -219,10 +219,10 @@ function Confirmation({
 function NearMatches({ found: { near }, value }: Pick<DryRun, 'found' | 'value'>): VNode | null {
   if ((near?.elsewhere ?? 0) + (near?.otherSpelling ?? 0) === 0) return null;
   return (
-    <>
-      <p>This command lists all events that contain the value, including those that the erasure leaves:</p>
+    <details>
+      <summary>List the events that contain the value, including those that the erasure leaves</summary>
       <CommandLine command={{ verb: 'read', flags: { all: true, text: value } }} />
-    </>
+    </details>
   );
 }
 

@@ -16,7 +16,7 @@ import { Badge, Text } from '../parts/text.tsx';
 import { EventTable } from './event-table.tsx';
 import { useEventWindow } from './event-window.ts';
 import type { Shown } from './event-window.ts';
-import { PAGE_EVENTS, placeAt, placeOf } from './read-events.ts';
+import { PAGE_EVENTS, placeAt, placeOf, placeOfNumber } from './read-events.ts';
 import type { Source } from './read-events.ts';
 import { SearchProgress } from './search-progress.tsx';
 
@@ -141,10 +141,10 @@ function Jump({ source, edge }: { source: Source; edge: 'to' | 'since' }): VNode
   const running = useRef<AbortController | null>(null);
   useEffect(() => () => running.current?.abort(), []);
   const [state, setState] = useState<Error | 'busy' | null>(null);
-  const label = `Jump to ${source.streamId === undefined ? 'position' : 'revision'} or time`;
+  const label = `Jump to ${(source.streamId ?? source.stream) === undefined ? 'position' : 'revision'} or time`;
   const jump = async (text: string, signal: AbortSignal): Promise<void> => {
     if (/^[\d,]*$/.test(text)) {
-      go(at({ [edge]: parseCount(text, 'the number') ?? 0 }));
+      go(at({ [edge]: await placeOfNumber(source, parseCount(text, 'the number') ?? 0, signal) }));
       return;
     }
     const place = await placeAt(source, parseTime(text), signal);

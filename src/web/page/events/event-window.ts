@@ -24,6 +24,7 @@ import {
   readByUuid,
   readEnd,
   readPage,
+  searchMillisAfter,
   selectsByContent,
 } from './read-events.ts';
 import type { Source } from './read-events.ts';
@@ -94,6 +95,7 @@ class EventWindow {
   /** A live window of the whole store looks for new events from this position on. */
   #end = 0;
   #store: EventPage['store'];
+  #pages = 0;
   #examined = 0;
   #remaining = 0;
   #skips = false;
@@ -157,6 +159,7 @@ class EventWindow {
     this.#events = [];
     this.#cursor = 'start';
     this.#store = undefined;
+    this.#pages = 0;
     this.#examined = 0;
     this.#findings = undefined;
     this.#wasFilled = false;
@@ -169,6 +172,7 @@ class EventWindow {
     const page = await this.#read(from, since === '' ? 'backwards' : 'forwards', signal);
     const { examined = 0, remaining = 0 } = page;
     this.#store ??= page.store;
+    this.#pages += 1;
     this.#examined += examined;
     this.#remaining = remaining;
     this.#cursor = page.next ?? 'finished';
@@ -236,7 +240,8 @@ class EventWindow {
 
   async #read(from: number | undefined, direction: string, signal: AbortSignal): Promise<EventPage> {
     const { source, size, uuid, keeps = () => true } = this.#options;
-    const query = { direction, limit: size + 1, ...onlyIn(this.#store) };
+    const searchMillis = source.streamId === undefined && searchMillisAfter(this.#pages);
+    const query = { direction, limit: size + 1, searchMillis, ...onlyIn(this.#store) };
     // Advice means that an index is missing. One scan is then cheaper than two.
     const usesIndexes = uuid !== undefined && this.#advice === undefined;
     const page = await (usesIndexes

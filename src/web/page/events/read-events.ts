@@ -8,7 +8,7 @@ import type { EventPage, StoredEvent } from '../core/shapes.ts';
 import { joinPages } from './join-pages.ts';
 
 export const PAGE_EVENTS = 50;
-export const SEARCH_MILLIS = 300;
+const SEARCH_MILLIS = { first: 300, longest: 5_000 };
 const LOOKUP_EVENTS_MAX = 100;
 /** Proxies refuse a URL of more than 8 KiB. */
 const LOOKUP_LENGTH_MAX = 6_000;
@@ -79,6 +79,14 @@ export async function readEnd(signal: AbortSignal, store?: EventPage['store']): 
   return examined + remaining;
 }
 
+/**
+ * Returns the time for the next page of a search. The first pages show results early. Later ones
+ * get longer, because each must load again the append in which the last one has ended.
+ */
+export function searchMillisAfter(pages: number): number {
+  return Math.min(SEARCH_MILLIS.first * 2 ** pages, SEARCH_MILLIS.longest);
+}
+
 /** Gets one page of a route that searches the whole store, such as `events/count`. */
 export function searchPage(
   path: string,
@@ -88,7 +96,7 @@ export function searchPage(
 ): Promise<EventPage> {
   // Only a search reports its progress, and it needs a condition. Every event meets this one.
   const streamRegex = !isFiltered(source) && '^';
-  return get(path, { streamRegex, searchMillis: SEARCH_MILLIS, ...source, payloads: 'text', ...more }, signal);
+  return get(path, { streamRegex, searchMillis: SEARCH_MILLIS.first, ...source, payloads: 'text', ...more }, signal);
 }
 
 /** Reads from a place on. A page of the whole store may be short or empty although more follows. */
@@ -121,6 +129,14 @@ export async function readByUuid(
     readPage({ correlationId: uuid, payloadBytesMax }, from, more, signal),
   ]);
   return joinPages(own, related, more['direction'] === 'backwards', end);
+}
+
+/** Returns the place of a number that the list shows. A filtered stream shows revisions, but has positions. */
+export async function placeOfNumber({ stream }: Source, number: number, signal: AbortSignal): Promise<number> {
+  if (stream === undefined) return number;
+  const [event] = (await readPage({ streamId: stream, payloadBytesMax: 1 }, number, { limit: 1 }, signal)).events;
+  if (event === undefined) throw new Error(`the stream has no event at or after revision ${number}`);
+  return event.position;
 }
 
 /** Returns the place of the source's first event at or after a time; undefined if there is none. */

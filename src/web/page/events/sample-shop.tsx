@@ -16,27 +16,32 @@ const PRODUCTS = [
 ];
 const STATES = ['new', 'paid', 'shipped'];
 
-function sampleOrder(order: number): object {
+function sampleOrder(order: number): object[] {
   const id = 1 + (order % 5);
   const customer = { id, email: `customer${id}@example.com` };
   const items = PRODUCTS.slice(0, 1 + (order % 3));
   const amount = items.reduce((sum, { price }) => sum + price, 0);
+  const [tags, metadata] = [[`customer:${id}`], { correlationId: `checkout-${order}`, userId: id }];
+  const checkout = { type: 'cart-checked-out', tags, data: { amount, customer }, metadata };
   const events = STATES.slice(0, 1 + (order % 4)).map((state) => ({
     type: state === 'new' ? 'order-placed' : `order-${state}`,
-    tags: [`customer:${id}`],
+    tags,
     data: { state, amount, customer, ...(state === 'new' && { items }) },
-    metadata: { correlationId: `checkout-${order}`, userId: id },
+    metadata,
   }));
-  return { streamId: `orders-${order}`, expectedVersion: 'no-stream', events };
+  return [
+    { streamId: `carts-${order}`, expectedVersion: 'no-stream', events: [checkout] },
+    { streamId: `orders-${order}`, expectedVersion: 'no-stream', events },
+  ];
 }
 
 /** Shows the ways to fill a store. */
 export function SampleShop(): VNode {
   const run = async (): Promise<string> => {
-    const appends = Array.from({ length: ORDERS }, (_, at) => sampleOrder(1001 + at));
+    const appends = Array.from({ length: ORDERS }, (_, at) => sampleOrder(1001 + at)).flat();
     await send('POST', 'transactions', {}, { appends });
-    go(link('events', { data: 'amount>=100' }));
-    return `Appended ${ORDERS} sample orders. This search shows the large ones.`;
+    go(link('events'));
+    return `Appended ${ORDERS} sample orders`;
   };
   return (
     <>
@@ -49,7 +54,7 @@ export function SampleShop(): VNode {
           <strong>A store with samples can take no move from another store</strong>, and no import that keeps its times,
           even if you delete the samples. Use a new data directory for those.
         </p>
-        <p>This appends {ORDERS} orders of a tea shop, each in its own stream.</p>
+        <p>This appends {ORDERS} orders of a tea shop, each with a stream for its cart and one for itself.</p>
       </Action>
     </>
   );

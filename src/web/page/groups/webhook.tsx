@@ -3,7 +3,7 @@
  *
  * Invariant: a secret exists only in the dialog that sets it. The server never returns one.
  */
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { DEFAULT_WEBHOOK } from '../../../domain/consumer-group.ts';
 import { counted } from '../../../lib/text/quantities.ts';
@@ -16,7 +16,7 @@ import { Action } from '../parts/dialog.tsx';
 import { Check, Field } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
 import { Notice } from '../parts/states.tsx';
-import { Facts, Text } from '../parts/text.tsx';
+import { Facts, Text, Time } from '../parts/text.tsx';
 import { requiredCount, requiredMillis } from './required-numbers.ts';
 
 const PATH = 'groups/-/webhook';
@@ -73,6 +73,7 @@ function WebhookFacts(webhook: WebhookJson): VNode {
         as="list"
         of={[
           ['URL', <Text of={url} />],
+          ['Delivered', <Delivered {...webhook} />, 'since the last change of the leader or the consumer group'],
           ['Owner', <Text of={owner || 'none'} />],
           ['Secret', overlapMillis > 0 ? `hidden; the previous one signs for ${age(overlapMillis)} more` : 'hidden'],
           ['Headers', <Text of={headerNames.join(', ') || 'none'} />],
@@ -83,6 +84,12 @@ function WebhookFacts(webhook: WebhookJson): VNode {
       />
     </div>
   );
+}
+
+function Delivered({ hasAccepted, acceptedRequests = 0, lastAcceptedAt }: WebhookJson): ComponentChildren {
+  // A leader of 0.8.0 does not count.
+  if (lastAcceptedAt === undefined) return hasAccepted === true ? 'an unknown number of requests' : 'nothing';
+  return [`${counted(acceptedRequests, 'request')}, the last at `, <Time of={lastAcceptedAt} />];
 }
 
 /** The fields of a new webhook, or of one that exists. {@link webhookOf} reads them. */

@@ -58,10 +58,10 @@ export function Overview(): VNode {
             ) : (
               <Notice tone="warning" title="The health of the store is unknown" />
             )}
-            {health.state.events < FEW_EVENTS && <Invitation events={health.state.events} />}
+            {isKnown && health.state.events < FEW_EVENTS && <Invitation events={health.state.events} />}
             {isKnown && <Figures {...health} />}
             <Members {...health} members={isKnown ? health.members : null} />
-            <Restorable {...health} />
+            {isKnown && <Restorable {...health} />}
             <Charts member={health.server.name} />
           </>
         )}

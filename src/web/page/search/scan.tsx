@@ -12,7 +12,7 @@ import { counted } from '../../../lib/text/quantities.ts';
 import { isTransient, RETRY_MILLIS } from '../core/api.ts';
 import type { QueryParameters } from '../core/api.ts';
 import type { EventPage } from '../core/shapes.ts';
-import { onlyIn, searchPage } from '../events/read-events.ts';
+import { onlyIn, searchMillisAfter, searchPage } from '../events/read-events.ts';
 import type { Source } from '../events/read-events.ts';
 import { Notice } from '../parts/states.tsx';
 import { Text, Time } from '../parts/text.tsx';
@@ -84,9 +84,14 @@ async function* pagesOf(
   signal: AbortSignal,
 ): AsyncGenerator<EventPage> {
   let page: EventPage = { events: [] };
-  for (let attempt = 1; ; attempt++) {
+  for (let [attempt, pages] = [1, 0]; ; attempt++) {
     try {
-      page = await searchPage(path, source, { ...query, fromPosition: page.next, ...onlyIn(page.store) }, signal);
+      page = await searchPage(
+        path,
+        source,
+        { ...query, searchMillis: searchMillisAfter(pages), fromPosition: page.next, ...onlyIn(page.store) },
+        signal,
+      );
     } catch (error) {
       if (!isTransient(error) || attempt === ATTEMPTS_MAX) throw error;
       await sleep(RETRY_MILLIS, signal);
@@ -94,7 +99,7 @@ async function* pagesOf(
     }
     yield page;
     if (page.next === undefined) return;
-    attempt = 0;
+    [attempt, pages] = [0, pages + 1];
   }
 }
 

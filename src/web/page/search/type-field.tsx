@@ -10,13 +10,11 @@ import type { EventPage } from '../core/shapes.ts';
 import { useFeed } from '../core/use-load.ts';
 import { Marked } from '../events/event-cells.tsx';
 import { contains } from '../events/event-text.ts';
-import { onlyIn, SEARCH_MILLIS } from '../events/read-events.ts';
+import { onlyIn, searchMillisAfter } from '../events/read-events.ts';
 import { Text } from '../parts/text.tsx';
 
 const TYPES_MAX = 1000;
 const SUGGESTIONS_MAX = 50;
-/** Each request finds the frequent types again, so it needs time to get beyond them. */
-const SEARCH_MILLIS_MAX = 5000;
 
 interface TypeList {
   readonly types: readonly string[];
@@ -115,11 +113,13 @@ function Options({ id, offered, at, typed, choose }: OptionsProps): VNode {
 
 async function listTypes(includeSystem: boolean, signal: AbortSignal, show: (list: TypeList) => void): Promise<void> {
   const types = new Set<string>();
-  const query = { includeSystem, searchMillis: SEARCH_MILLIS, payloadBytesMax: 0 };
+  let pages = 0;
+  const query = { includeSystem, searchMillis: searchMillisAfter(0), payloadBytesMax: 0 };
   let page: EventPage = { events: [] };
   do {
     page = await get<EventPage>('event-types', { ...query, fromPosition: page.next, ...onlyIn(page.store) }, signal);
-    query.searchMillis = Math.min(4 * query.searchMillis, SEARCH_MILLIS_MAX);
+    // Each request finds the frequent types again, so it needs time to get beyond them.
+    query.searchMillis = searchMillisAfter(++pages);
     for (const { type } of page.events) if (types.size < TYPES_MAX) types.add(type);
     const progress = page.next === undefined ? '' : 'Searching older events…';
     const note = types.size < TYPES_MAX ? progress : 'The command “graveyar types” lists all.';

@@ -991,7 +991,15 @@ export interface Webhook {
    * Whether the receiver has accepted an event from this leader since the consumer group last
    * changed.
    */
-  hasAccepted?: boolean | undefined;
+  hasAccepted?:
+    | boolean
+    | undefined;
+  /** The number of requests that it has accepted in that time. Not set: none. */
+  acceptedRequests?:
+    | number
+    | undefined;
+  /** When it has accepted the last of them, as text in ISO 8601. */
+  lastAcceptedAt?: string | undefined;
 }
 
 /** Creates a consumer group with a webhook. */
@@ -5456,6 +5464,8 @@ function createBaseWebhook(): Webhook {
     overlapMillis: 0,
     version: "",
     hasAccepted: undefined,
+    acceptedRequests: undefined,
+    lastAcceptedAt: undefined,
   };
 }
 
@@ -5494,6 +5504,12 @@ export const Webhook: MessageFns<Webhook> = {
     }
     if (message.hasAccepted !== undefined) {
       writer.uint32(80).bool(message.hasAccepted);
+    }
+    if (message.acceptedRequests !== undefined) {
+      writer.uint32(88).uint64(message.acceptedRequests);
+    }
+    if (message.lastAcceptedAt !== undefined) {
+      writer.uint32(98).string(message.lastAcceptedAt);
     }
     return writer;
   },
@@ -5599,6 +5615,22 @@ export const Webhook: MessageFns<Webhook> = {
             }
 
             message.hasAccepted = reader.bool();
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.acceptedRequests = longToNumber(reader.uint64());
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.lastAcceptedAt = reader.string();
             continue;
           }
         }

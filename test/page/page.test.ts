@@ -84,6 +84,9 @@ describe('an empty store', () => {
     await visitor.press('Add a sample shop');
     await visitor.sees('can take no move');
     await visitor.press('Append the samples');
+    await visitor.row('orders-1012').first().waitFor();
+    await visitor.fill({ 'Data meets': 'amount>=100' });
+    await visitor.press('Filter');
     await visitor.row('181.5').first().waitFor();
     await visitor.page.getByText('How to write conditions').click();
     await visitor.inspect();

@@ -7,7 +7,9 @@ import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { HttpApiError, get, unless } from './core/api.ts';
 import { currentCredentials } from './core/credentials.ts';
+import { keepPlace } from './core/place.ts';
 import { SessionContext, sessionOf } from './core/rights.ts';
+import { here } from './core/route.ts';
 import type { Me } from './core/shapes.ts';
 import { signOut } from './core/sign-in.ts';
 import { useFeed } from './core/use-load.ts';
@@ -79,4 +81,5 @@ function Page(): VNode {
   );
 }
 
+keepPlace(() => here({}));
 render(<Page />, document.body);

@@ -65,7 +65,7 @@ export function Tokens(): VNode {
 
 function NewToken({ users }: { users: readonly UserJson[] }): VNode {
   const run = async (values: Values): Promise<VNode> => {
-    const validMillis = parseDuration(values('valid'));
+    const validMillis = parseDuration(values('validMillis'));
     if (!validMillis) throw new Error('the validity must be a duration above 0, like 12h or 90d');
     const body = { user: values('user'), description: values('description'), validMillis };
     const { secret } = await send<{ secret: string }>('POST', 'tokens', {}, body);
@@ -90,7 +90,7 @@ function NewToken({ users }: { users: readonly UserJson[] }): VNode {
         </select>
       </div>
       <Field label="Description" name="description" placeholder="What it is for" />
-      <Field label="Valid for" name="valid" value="90d" required />
+      <Field label="Valid for" name="validMillis" value="90d" required />
     </Action>
   );
 }

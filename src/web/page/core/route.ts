@@ -5,6 +5,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { queryText } from './api.ts';
 import type { QueryParameters } from './api.ts';
+import { replaceStep } from './place.ts';
 
 export interface PageRoute {
   readonly view: string;
@@ -27,7 +28,8 @@ export function here(changes: QueryParameters): string {
 
 /** Goes to an address. `replace` adds no step to the browser's history. */
 export function go(address: string, how: 'assign' | 'replace' = 'assign'): void {
-  location[how](address);
+  if (how === 'replace') replaceStep(address);
+  else location.assign(address);
 }
 
 /** Returns the current route. */

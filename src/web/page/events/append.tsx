@@ -30,8 +30,12 @@ export function Append({ params }: PageRoute): VNode {
   const submit = async (values: Values, id: string): Promise<void> => {
     if (id === last?.id) return;
     setLast(null);
-    const name = values('stream');
+    const name = values('streamId');
+    // A stream that has such a name already is reached from its own view.
+    if (name !== name.trim() && name !== params.get('name'))
+      throw new Error('the name of the stream begins or ends with a space, so it would look like another stream');
     const expect = values('expect').trim();
+    if (expect === '') throw new Error('the expected version is empty: type any, none, exists or a revision');
     const expectedVersion =
       EXPECTED.get(expect) ?? parseCount(expect, 'the expected version, unless it is any, none or exists,');
     const body = { events: [{ id, ...eventOf(values) }], expectedVersion };
@@ -50,7 +54,7 @@ export function Append({ params }: PageRoute): VNode {
       <div class="card padded narrow stack">
         <Form submit={submit} button="Append" beside={(values) => <CommandButton command={commandOf(values)} />}>
           <div class="columns">
-            <Field label="Stream" name="stream" value={params.get('name') ?? ''} placeholder="orders-1" required />
+            <Field label="Stream" name="streamId" value={params.get('name') ?? ''} placeholder="orders-1" required />
             <Field label="Type" name="type" placeholder="order-placed" required />
           </div>
           <Field label="Data" name="data" rows={7} placeholder={'{"total": 10}'} hint="Stored exactly as you type it" />
@@ -148,7 +152,7 @@ function commandOf(values: Values): Command {
     tag: parseList(values('tags')),
     expect: expect !== 'any' && expect,
   };
-  return { verb: 'append', name: values('stream'), flags, input };
+  return { verb: 'append', name: values('streamId'), flags, input };
 }
 
 function jsonProblem(text: string): string | null {

@@ -4,8 +4,9 @@
 import type { VNode } from 'preact';
 import { fieldNames } from '../../../domain/removal/erased-fields.ts';
 import { grouped, parseCount } from '../core/format.ts';
+import { leaveStep } from '../core/place.ts';
 import { useSession } from '../core/rights.ts';
-import { go, here, link } from '../core/route.ts';
+import { here, link } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { useFeed } from '../core/use-load.ts';
 import { EventFate } from '../groups/event-fate.tsx';
@@ -38,7 +39,7 @@ export function EventDrawer({ stream, revision }: { stream: string; revision: st
   const shown = loaded.isStale ? null : loaded.value;
   const title = [<Text of={stream} />, ', revision ', <Text of={revision} />];
   return (
-    <Dialog drawer title={title} onClose={() => go(here({ stream: null, revision: null }))}>
+    <Dialog drawer title={title} onClose={() => leaveStep(here({ stream: null, revision: null }))}>
       <div class="toolbar">
         <Steps />
         {shown && (

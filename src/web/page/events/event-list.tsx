@@ -10,7 +10,7 @@ import { go, here } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { valuesOf } from '../parts/form.tsx';
 import { Await, Empty, Notice } from '../parts/states.tsx';
-import { Choice, Pager } from '../parts/table.tsx';
+import { Choice, Pager, PagerBelow } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { Badge, Text } from '../parts/text.tsx';
 import { EventTable } from './event-table.tsx';
@@ -77,6 +77,7 @@ export function EventList({ source, params, columns, summary, children }: EventL
           );
         }}
       </Await>
+      <PagerBelow rows={events.length} to={pages} />
     </>
   );
 }

@@ -84,7 +84,8 @@ export function useEventWindow(options: WindowOptions): LoadedWindow {
 /** Returns whether rows must hold still. On a touch screen, `:hover` stays after a tap. */
 export function isReading(): boolean {
   if (document.querySelector('tbody tr') === null) return false;
-  return document.querySelector(matchMedia('(hover: hover)').matches ? '.drawer, tbody:hover' : '.drawer') !== null;
+  const hovered = matchMedia('(hover: hover)').matches ? ', tbody:hover' : '';
+  return document.querySelector(`.drawer, tbody :focus-visible${hovered}`) !== null;
 }
 
 class EventWindow {

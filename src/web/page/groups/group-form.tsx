@@ -123,9 +123,9 @@ function SourceFields({ values }: { values: Values }): VNode {
         <Select label="Select events by" name="source" options={SOURCES} />
         {kind === 'query' && <Field label="Types" name="types" hint="Any of these, separated by commas" />}
         {kind === 'query' && <Field label="Tags" name="tags" hint="All of these, separated by commas" />}
-        {kind !== 'query' && kind !== 'all' && <Field label={SOURCES[kind] ?? ''} name="selected" required />}
+        {kind !== 'query' && kind !== 'all' && <Field label={SOURCES[kind] ?? ''} name={kind} required />}
       </div>
-      {kind === 'streamId' && isView(values('selected')) && (
+      {kind === 'streamId' && isView(values(kind)) && (
         <Notice tone="warning" title="This names an ordinary stream here, not KurrentDB’s view">
           Select events by a stream prefix for a category, by types and tags for a type, or select all events.
         </Notice>
@@ -150,9 +150,9 @@ export function StartFields({ label, values, isStream }: { label: string; values
 
 function sourceOf(values: Values): object {
   const kind = values('source');
-  if (kind === 'streamId') return { streamId: values('selected') };
+  if (kind === 'streamId') return { streamId: values(kind) };
   if (kind === 'all') return { all: {} };
-  if (kind !== 'query') return { all: { filter: { [kind]: values('selected') } } };
+  if (kind !== 'query') return { all: { filter: { [kind]: values(kind) } } };
   // An empty list would select nothing, so it is left out.
   const lists = ['types', 'tags'].map((name) => [name, parseList(values(name))] as const);
   const given = lists.filter(([, list]) => list.length > 0);
@@ -182,7 +182,7 @@ function SettingFields(props: { values: Values; settings: GroupSettings; isNew: 
       {(isNew || settings.delayMillis !== undefined) && (
         <Field
           label="Delay"
-          name="delay"
+          name="delayMillis"
           value={settings.delayMillis && formatDuration(settings.delayMillis)}
           required={!isNew}
           hint="Each event is delivered when it is this old, such as 30m or 14d. Later, you can change a delay, but not add or remove one."
@@ -196,7 +196,7 @@ function SettingFields(props: { values: Values; settings: GroupSettings; isNew: 
             hint="Or deliver each event at the time in a field, such as data.dueAt. This cannot change later."
           />
           {values('dueAt') !== '' && (
-            <Field label="Offset" name="dueOffset" hint="It is added to that time, such as 14d or -1h." />
+            <Field label="Offset" name="offsetMillis" hint="It is added to that time, such as 14d or -1h." />
           )}
         </div>
       )}
@@ -218,7 +218,7 @@ function SettingFields(props: { values: Values; settings: GroupSettings; isNew: 
 
 function dueAtOf(values: Values): Pick<GroupSettings, 'dueAt'> {
   if (values('dueAt') === '') return {};
-  const offset = parseOffset(values('dueOffset') || '0');
+  const offset = parseOffset(values('offsetMillis') || '0');
   if (offset === null) throw new Error('Offset must be a duration with a unit, like 14d or -1h');
   return { dueAt: dueAtNamed(values('dueAt'), offset, 'Due time') };
 }
@@ -231,7 +231,7 @@ function changedSettings(values: Values, before: GroupSettings): object {
     ...NUMBERS.map(
       ([name, label]) => [name, (isDuration(name) ? requiredMillis : requiredCount)(values(name), label)] as const,
     ),
-    ['delayMillis', requiredMillis(values('delay') || '0', 'Delay')],
+    ['delayMillis', requiredMillis(values('delayMillis') || '0', 'Delay')],
   ];
   return Object.fromEntries(typed.filter(([name, value]) => value !== (before[name] ?? 0)));
 }

@@ -32,7 +32,7 @@ export function WebhookSection({ group }: { group: Group }): VNode | null {
     return values('secret') === '' ? 'Saved the webhook' : <ShownSecret secret={values('secret')} />;
   };
   const rotate = async (values: Values): Promise<VNode> => {
-    const change = { secret: values('secret'), overlapMillis: requiredMillis(values('overlap'), 'Overlap') };
+    const change = { secret: values('secret'), overlapMillis: requiredMillis(values('overlapMillis'), 'Overlap') };
     await send('PATCH', PATH, { name }, { webhook: change });
     return <ShownSecret secret={change.secret} />;
   };
@@ -50,7 +50,7 @@ export function WebhookSection({ group }: { group: Group }): VNode | null {
           {mayPush && webhook && (
             <Action label="Rotate secret" title="Rotate the secret" run={rotate}>
               <SecretField />
-              <Field label="Overlap" name="overlap" value="24h" hint="How long the present secret signs too" />
+              <Field label="Overlap" name="overlapMillis" value="24h" hint="How long the present secret signs too" />
             </Action>
           )}
           {mayChange(group) && webhook && (

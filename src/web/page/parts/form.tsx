@@ -6,6 +6,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { HttpApiError, randomId } from '../core/api.ts';
+import { inWordsOf } from './form-errors.ts';
 import { Notice } from './states.tsx';
 import { Text } from './text.tsx';
 
@@ -65,7 +66,7 @@ export function Form({ children, submit, button, danger = false, beside }: FormP
     <form class="stack" ref={form} onSubmit={onSubmit} onInput={onInput}>
       {typeof children === 'function' ? (children as (values: Values) => ComponentChildren)(valuesOf(data)) : children}
       {state instanceof Error && (
-        <Notice tone="bad" title={<Text of={state.message} />}>
+        <Notice tone="bad" title={<Text of={inWordsOf(form.current, state)} />}>
           {state instanceof HttpApiError &&
             [0, 503, 504].includes(state.status) &&
             'It may or may not have taken effect. Try again.'}

@@ -19,7 +19,10 @@ interface TableProps<Row> {
   current?: Row | undefined;
 }
 
-const DISABLED = { role: 'link', 'aria-disabled': true } as const;
+/** A link that has the focus keeps it when it becomes disabled. */
+const DISABLED = { role: 'link', 'aria-disabled': true, tabIndex: -1 } as const;
+/** A shorter list is in sight together with the links above it. */
+const LONG_ROWS = 10;
 
 /** Shows the rows as a table with these columns. */
 export function Table<Row>({ label, rows, keyOf, columns, onRowClick, current }: TableProps<Row>): VNode {
@@ -67,6 +70,22 @@ export function Pager({ to }: { to: Readonly<Record<string, string | false>> }):
           {label}
         </a>
       ))}
+    </div>
+  );
+}
+
+/** Repeats the links below a long list. The next page is read from its top. */
+export function PagerBelow({ rows, to }: { rows: number } & Parameters<typeof Pager>[0]): VNode | null {
+  const toTop = ({ target }: MouseEvent): void => {
+    if (!(target as Element).matches('[href]')) return;
+    const list = document.querySelector<HTMLElement>('main .table');
+    list?.setAttribute('tabindex', '-1');
+    list?.focus({ preventScroll: true });
+    scrollTo({ top: 0 });
+  };
+  return rows < LONG_ROWS ? null : (
+    <div class="buttons" onClick={toTop}>
+      <Pager to={to} />
     </div>
   );
 }

@@ -43,6 +43,11 @@ export function filterOf(params: URLSearchParams): Omit<Source, 'payloadBytesMax
   };
 }
 
+/** Returns the parameters that begin a new search in the order that the user has chosen. */
+export function firstPage(params: URLSearchParams): QueryParameters {
+  return { order: params.get('order'), since: params.get('order') === 'oldest' && 0, to: null };
+}
+
 interface FiltersProps {
   params: URLSearchParams;
   form: Ref<HTMLFormElement>;
@@ -61,7 +66,14 @@ export function Filters({ params, form, stream }: FiltersProps): VNode {
     const typed = typedFilter(event.target as HTMLFormElement);
     if (typed === null) return;
     setOpen(false);
-    go(link(stream === undefined ? 'events' : 'stream', { name: stream, text: params.get('text'), ...typed }));
+    go(
+      link(stream === undefined ? 'events' : 'stream', {
+        name: stream,
+        text: params.get('text'),
+        ...typed,
+        ...firstPage(params),
+      }),
+    );
   };
   return (
     <>

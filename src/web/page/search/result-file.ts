@@ -17,8 +17,11 @@ const PARTS = ['data', 'metadata'] as const;
 /** Excel spills the rest of a longer cell into new rows. */
 const CELL_LENGTH_MAX = 32_767;
 const NUMBER = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i;
-/** A spreadsheet that expects semicolons or tabs ignores our quotes, and begins new cells there. */
-const FORMULA_START = /(^|[;\t\r\n])(?=[ "]*[=+\-@＝＋－＠])/g;
+/**
+ * A spreadsheet that expects semicolons or tabs ignores our quotes, and begins new cells there. An
+ * item of a list inside a text stays as it is, unless its line could call a function or a program.
+ */
+const FORMULA_START = /(^|[;\t\r\n](?![ "]*[+-] [^(|!（\r\n]*(?:[\r\n]|$)))(?=[ "]*[=+\-@＝＋－＠])/g;
 
 type Chunks = Uint8Array<ArrayBuffer>[];
 

@@ -5,6 +5,7 @@ import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { go, here, link } from '../core/route.ts';
 import type { PageRoute } from '../core/route.ts';
+import { firstPage } from './filters.tsx';
 
 /** Shows the box, with the text of the current search. */
 export function SearchBox({ view, params }: PageRoute): VNode {
@@ -26,7 +27,7 @@ export function SearchBox({ view, params }: PageRoute): VNode {
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();
     const typed = { text: input.current?.value.trim() };
-    go(view === 'events' ? here({ ...typed, to: null, since: null, order: null }) : link('events', typed));
+    go(view === 'events' ? here({ ...typed, ...firstPage(params) }) : link('events', typed));
   };
   return (
     <form class="search-box" role="search" aria-label="Whole store" onSubmit={onSubmit}>

@@ -16,7 +16,7 @@ import { SearchProgress } from '../events/search-progress.tsx';
 import { CopyButton } from '../parts/copy.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Await, Empty } from '../parts/states.tsx';
-import { Choice, Pager } from '../parts/table.tsx';
+import { Choice, Pager, PagerBelow } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { Facts, Text } from '../parts/text.tsx';
 import { nowMillis } from '../time.ts';
@@ -99,6 +99,7 @@ function Process({ shown, params }: { shown: Shown; params: URLSearchParams }): 
           columns={columnsOf(first, last, streams, isTree)}
         />
       </div>
+      <PagerBelow rows={events.length} to={pages} />
     </>
   );
 }

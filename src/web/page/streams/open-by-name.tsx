@@ -15,7 +15,7 @@ import { PAGE_EVENTS } from '../events/read-events.ts';
 import { Field, Select, valuesOf } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Await, Empty } from '../parts/states.tsx';
-import { Pager } from '../parts/table.tsx';
+import { Pager, PagerBelow } from '../parts/table.tsx';
 
 const KINDS = { stream: 'A stream', category: 'A category', type: 'An event type' };
 
@@ -53,16 +53,21 @@ function Events({ filter, to }: { filter: object; to: string | null }): VNode {
   const page = { direction: 'backwards', fromPosition: to, limit: PAGE_EVENTS };
   const query = { ...filter, ...page, payloads: 'text', payloadBytesMax: PREVIEW_BYTES };
   const loaded = useLoad((signal) => get<EventPage>('events', query, signal), query, CHECK_MILLIS);
+  const pagesAround = (next?: number): Record<string, string | false> => ({
+    Newest: to !== null && here({ to: null }),
+    Older: next !== undefined && here({ to: next }),
+  });
   return (
     <Await on={loaded}>
       {({ events, next }) => (
         <>
-          <Pager to={{ Newest: to !== null && here({ to: null }), Older: next !== undefined && here({ to: next }) }} />
+          <Pager to={pagesAround(next)} />
           {events.length === 0 ? (
             <Empty title="There are no events here that you may read" />
           ) : (
             <EventTable label="Events" rows={events} columns={eventColumns('position')} />
           )}
+          <PagerBelow rows={events.length} to={pagesAround(next)} />
         </>
       )}
     </Await>

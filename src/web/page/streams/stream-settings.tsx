@@ -32,15 +32,15 @@ export function EditRetention({ facts }: { facts: StreamFacts }): VNode {
     <Action label="Retention" button="Set retention" title={['Retention of ', <Text of={facts.name} />]} run={run}>
       {(values: Values) => (
         <>
-          <Field label="Maximum count" name="count" value={maxCount} placeholder="no limit" />
+          <Field label="Maximum count" name="maxCount" value={maxCount} placeholder="no limit" />
           <Field
             label="Maximum age"
-            name="age"
+            name="maxAgeSeconds"
             value={maxAgeSeconds && formatDuration(maxAgeSeconds * 1000)}
             placeholder="no limit"
             hint="For example 12h or 30d"
           />
-          <Field label="Remove the events below revision" name="before" />
+          <Field label="Remove the events below revision" name="truncateBefore" />
           <Losses facts={facts} values={values} />
         </>
       )}
@@ -91,11 +91,14 @@ function Losses({ facts, values }: { facts: StreamFacts; values: Values }): VNod
 }
 
 function limitsOf(values: Values): MetadataJson {
-  const millis = values('age').trim() === '' ? undefined : parseDuration(values('age'));
+  const millis = values('maxAgeSeconds').trim() === '' ? undefined : parseDuration(values('maxAgeSeconds'));
   if (millis === null || (millis ?? 0) % 1000 !== 0)
     throw new Error('the maximum age must be whole seconds with a unit, like 12h or 30d');
-  const truncateBefore = parseCount(values('before'), 'the revision');
-  const limits = { maxCount: parseCount(values('count'), 'the maximum count'), maxAgeSeconds: millis && millis / 1000 };
+  const truncateBefore = parseCount(values('truncateBefore'), 'the revision');
+  const limits = {
+    maxCount: parseCount(values('maxCount'), 'the maximum count'),
+    maxAgeSeconds: millis && millis / 1000,
+  };
   return truncateBefore === undefined ? limits : { ...limits, truncateBefore };
 }
 

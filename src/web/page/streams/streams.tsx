@@ -15,7 +15,7 @@ import { CommandButton } from '../parts/copy.tsx';
 import { Field } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Await, Empty } from '../parts/states.tsx';
-import { Choice, Pager, Table } from '../parts/table.tsx';
+import { Choice, Pager, PagerBelow, Table } from '../parts/table.tsx';
 import { RecentStreams } from './recent-streams.tsx';
 
 const PAGE_STREAMS = 50;
@@ -104,6 +104,7 @@ function ByName({ prefix, pageToken }: { prefix: string; pageToken: string }): V
           );
         }}
       </Await>
+      <PagerBelow rows={loaded.value?.streams.length ?? 0} to={pages} />
     </>
   );
 }

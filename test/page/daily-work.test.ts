@@ -129,7 +129,7 @@ it('changes the own password, and is signed out when somebody else changes it', 
   await visitor.sees('the two new passwords differ');
   await visitor.fill({ 'New password again': 'password 2' });
   await visitor.press('Change password');
-  await visitor.sees('the password is wrong');
+  await visitor.sees('the current password is wrong');
   await visitor.sees(STORE);
   await visitor.inspect();
   await visitor.fill({ 'Current password': PASSWORD });

@@ -30,6 +30,7 @@ export const EVENT_TASKS: Tasks = {
     await visitor.sees('Appended at revision 0');
     await visitor.inspect();
     expect(await visitor.runCommand()).toContain('appended: carts-1, revision 1');
+    await visitor.fill({ Type: 'removed' });
     await visitor.press('Append');
     await visitor.sees('expected 0, but it is at revision 1');
     const stored = await Array.fromAsync(visitor.site.client.readStream('carts-1'), (event) => ({
@@ -236,7 +237,7 @@ export const EVENT_TASKS: Tasks = {
     expect(await erased()).toEqual([false, true, false]);
 
     await visitor.press('Delete');
-    await visitor.sees('3 events at the moment');
+    await visitor.sees('all its events: 3 events');
     await visitor.inspect();
     await visitor.press('Cancel');
     await visitor.press('Erase');

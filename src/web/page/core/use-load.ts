@@ -3,7 +3,7 @@
  * and when its tab becomes visible; a hidden tab costs the server nothing.
  */
 import { useEffect, useState } from 'preact/hooks';
-import { sleep } from '../time.ts';
+import { monotonicMillis, sleep } from '../time.ts';
 import { HttpApiError, isTransient, RETRY_MILLIS } from './api.ts';
 import { REFRESH } from './refresh.ts';
 
@@ -62,17 +62,18 @@ export function useFeed<T>(feed: Feed<T>, inputs: unknown): LoadState<T> {
   return { ...state, isStale: state.key !== key };
 }
 
-/** Loads one value, and again after each pause of `everyMillis`. */
+/** Loads one value, and again after each pause. A function gets the duration of the last load. */
 export function useLoad<T>(
   load: (signal: AbortSignal) => Promise<T>,
   inputs: unknown,
-  everyMillis?: number,
+  everyMillis?: number | ((tookMillis: number) => number),
 ): LoadState<T> {
   return useFeed<T>(async (signal, show) => {
     for (;;) {
+      const startedAt = monotonicMillis();
       show(await load(signal));
       if (everyMillis === undefined) return;
-      await sleep(everyMillis, signal);
+      await sleep(typeof everyMillis === 'number' ? everyMillis : everyMillis(monotonicMillis() - startedAt), signal);
     }
   }, inputs);
 }

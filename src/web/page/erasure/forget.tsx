@@ -207,7 +207,8 @@ function Confirmation({
       <NearMatches found={found} value={value} />
       <p>
         You lose <Text of={only.join(', ') || 'the data, metadata and tags'} /> of all events that match when you
-        confirm. {STAYS}
+        confirm. {!('streamPrefix' in request) && 'Custom metadata of streams stays, unless a value selects it.'}{' '}
+        {STAYS}
       </p>
       <Field label={`Type “${phrase}” to confirm`} name="phrase" required />
       {progress}

@@ -33,6 +33,9 @@ const FIELDS = [
 ] as const;
 const PAGE_EVENTS = 50;
 
+/** A search may read all parked events, so it takes less than a tenth of the leader's time. */
+const searchPause = (tookMillis: number): number => 2_000 + 10 * tookMillis;
+
 interface Parked {
   readonly id: number;
   readonly event?: StoredEvent;
@@ -58,8 +61,8 @@ export function ParkedEvents({ group, params }: { group: Group; params: URLSearc
   const filter = given.length === 0 ? undefined : Object.fromEntries(given);
   const loaded = useLoad(
     (signal) => loadParked(group.name, filter, after, signal),
-    [group.name, after, filter, group.parked],
-    PARKED_POLL_MILLIS,
+    [group.name, after, filter ?? group.parked],
+    filter === undefined ? PARKED_POLL_MILLIS : searchPause,
   );
   const none = `No ${after === null ? '' : 'further '}${filter === undefined ? '' : 'such '}event is parked`;
   return (
@@ -175,7 +178,7 @@ function ParkedSearch({ group, filter }: { group: Group; filter: Conditions }): 
   );
 }
 
-function Reasons({ group: { name, parked }, filter }: { group: Group; filter: Conditions }): VNode {
+function Reasons({ group: { name }, filter }: { group: Group; filter: Conditions }): VNode {
   const load = async (signal: AbortSignal): Promise<(readonly [string, number])[]> =>
     [...(await loadIds(name, filter, signal))]
       .map(([reason, ids]) => [reason, ids.length] as const)
@@ -186,7 +189,7 @@ function Reasons({ group: { name, parked }, filter }: { group: Group; filter: Co
     </a>
   );
   return (
-    <Await on={useLoad(load, [name, parked, filter], PARKED_POLL_MILLIS)}>
+    <Await on={useLoad(load, [name, filter], searchPause)}>
       {(counts) => [
         <Table
           label="Reasons"

@@ -166,8 +166,8 @@ export const ADMIN_TASKS: Tasks = {
     await visitor.follow('Audit trail');
     await (site.hasLogin
       ? visitor
-          .row('RemoveUser')
-          .filter({ hasText: /admin.*ben.*ok/ })
+          .row('ChangeUser')
+          .filter({ hasText: /admin.*ben \(remove\).*ok/ })
           .first()
           .waitFor()
       : visitor.sees('--audit-retention'));

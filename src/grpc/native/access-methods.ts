@@ -136,7 +136,7 @@ function roles(accounts: Accounts, method: Define): Some<'setRole' | 'removeRole
 function versioned(accounts: Accounts, method: Define): Some<'changeUser' | 'changeRole'> {
   return {
     changeUser: method('changeUser', {
-      target: ({ name }) => name,
+      target: targetOf,
       run: (request, signal, call) => {
         const { name, password, roles: names, disabled } = request;
         const seen = seenIn('user', request, (password ?? names ?? disabled) !== undefined);
@@ -146,7 +146,7 @@ function versioned(accounts: Accounts, method: Define): Some<'changeUser' | 'cha
       },
     }),
     changeRole: method('changeRole', {
-      target: ({ name }) => name,
+      target: targetOf,
       run: (request, signal, call) => {
         const seen = seenIn('role', request, request.grants.length > 0);
         if (seen.next === null) return accounts.removeRole(request.name, userOf(call), signal, seen);
@@ -154,6 +154,12 @@ function versioned(accounts: Accounts, method: Define): Some<'changeUser' | 'cha
       },
     }),
   };
+}
+
+/** The name of the method does not tell the audit whether a user was removed or disabled. */
+function targetOf({ name, remove, disabled }: Pick<ChangeUserRequest, 'name' | 'remove' | 'disabled'>): string {
+  if (remove === true) return `${name} (remove)`;
+  return disabled === undefined ? name : `${name} (${disabled ? 'disable' : 'enable'})`;
 }
 
 function seenIn(

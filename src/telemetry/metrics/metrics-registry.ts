@@ -79,7 +79,7 @@ export class MetricsRegistry {
     return this.#fast.get(name)?.series ?? [];
   }
 
-  /** Returns the sum of each counter or gauge, or 0 if there is none. Rejects like {@link print}. */
+  /** Returns the sum of each counter or gauge, or 0 without one. Rejects like {@link print}. */
   async valuesOf(names: readonly string[]): Promise<number[]> {
     await this.#readSources();
     const valueOf = async (name: string): Promise<number> => {

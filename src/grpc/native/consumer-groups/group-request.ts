@@ -160,7 +160,7 @@ function toSource(message: SourceMessage | undefined, field: string): GroupSourc
   return source;
 }
 
-/** Grants write a prefix with a star. A consumer group with that prefix would silently get nothing. */
+/** Grants write a prefix with a star. With that prefix, a consumer group would get nothing. */
 function refuseWildcard(filter: Filter | null, field: string): void {
   const [name, prefix] = filter?.kind === 'type-prefix' ? ['type', filter.prefix] : ['stream', streamPrefixOf(filter)];
   if (!prefix.endsWith('*')) return;

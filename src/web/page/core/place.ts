@@ -17,7 +17,7 @@ let isReplacing = false;
 let restoreUntil = 0;
 let focused: HTMLElement[] = [];
 
-/** Begins to follow the history and the focus. `addressNow` returns the address as links have it. */
+/** Follows the history and the focus. `addressNow` returns the address as links have it. */
 export function keepPlace(addressNow: () => string): void {
   const arrive = (): void => {
     const known = (history.state as { step: number } | null)?.step;

@@ -216,7 +216,7 @@ function Confirmation({
   );
 }
 
-/** A search in the page would put the value into the browser's history, and into logs of proxies. */
+/** A search in the page would put the value into the browser's history and the logs of proxies. */
 function NearMatches({ found: { near }, value }: Pick<DryRun, 'found' | 'value'>): VNode | null {
   if ((near?.elsewhere ?? 0) + (near?.otherSpelling ?? 0) === 0) return null;
   return (

@@ -131,7 +131,7 @@ export async function readByUuid(
   return joinPages(own, related, more['direction'] === 'backwards', end);
 }
 
-/** Returns the place of a number that the list shows. A filtered stream shows revisions, but has positions. */
+/** Returns the place of a shown number. A filtered stream shows revisions, but has positions. */
 export async function placeOfNumber({ stream }: Source, number: number, signal: AbortSignal): Promise<number> {
   if (stream === undefined) return number;
   const [event] = (await readPage({ streamId: stream, payloadBytesMax: 1 }, number, { limit: 1 }, signal)).events;

@@ -13,7 +13,7 @@ import type { ClusterStateJson, Group, Member, Server } from '../core/shapes.ts'
 const CERTIFICATE_WARNING_MILLIS = 30 * 86_400_000;
 const ARCHIVE_WARNING_MILLIS = 60_000;
 const LAG_WARNING_MILLIS = 300_000;
-/** At most this many consumer groups, and as many projections, are named. More would hide the rest. */
+/** So many consumer groups, and as many projections, are named. More would hide the rest. */
 const NAMED_MAX = 3;
 const KINDS = { group: 'consumer group', projection: 'server projection' } as const;
 

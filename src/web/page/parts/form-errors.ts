@@ -14,9 +14,9 @@ export function inWordsOf(form: HTMLFormElement | null, error: Error): string {
     return text && `“${text}”`;
   };
   const label = labelOf(name);
-  if (!label || !error.message.startsWith(`${field}: `)) return error.message;
+  if (!label) return error.message;
   const problem = error.message
-    .slice(field.length + 2)
+    .replace(`${field}: `, '')
     .replace(/\b[a-z]+(_[a-z]+|[A-Z][a-z]+)+\b/g, (one) => labelOf(one) ?? one);
   const unit = name.endsWith('Millis') ? 1 : name.endsWith('Seconds') && 1_000;
   if (unit === false) return `${label} ${problem}`;

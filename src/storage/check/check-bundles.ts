@@ -28,7 +28,7 @@ export async function checkBundles(
   };
   const files = new BundleFiles(directory);
   try {
-    await files.open(saved.starts, saved.end, 'read');
+    await files.open(saved.starts, saved.end);
     let done = 0;
     for (const place of saved.places) {
       await compare(files, state, place).catch((error: unknown) =>

@@ -31,7 +31,7 @@ export const LOAD_FAULTS: readonly PlantedFault[] = [
   {
     name: 'erased-content-stays-in-a-bundle',
     mistake: 'an erasure takes a bundle out of the index, and leaves its bytes in the file',
-    find: 'await segment?.file?.write([new Uint8Array(storedBytes)], offset - segment.start);',
+    find: 'if (segment !== undefined) await this.#writeAt(segment, [new Uint8Array(storedBytes)], offset - segment.start);',
     replace: '',
     caughtBy: { file: 'cluster/bundles.test.ts', test: 'lose erased events and fields' },
   },

@@ -58,9 +58,9 @@ export class BundleFiles {
   }
 
   /** Opens the files of an earlier process. They only get further bundles in a new file. */
-  async open(starts: readonly number[], end: number, mode: 'read' | 'write'): Promise<void> {
+  async open(starts: readonly number[], end: number): Promise<void> {
     for (const [i, start] of starts.entries()) {
-      const file = await this.#directory.fileSystem.open(this.#pathOf(start), mode);
+      const file = await this.#directory.fileSystem.open(this.#pathOf(start), 'read');
       const bytes = (starts[i + 1] ?? end) - start;
       this.#segments.push({ ...emptySegment(start), bytes, writtenBytes: bytes, bundles: Infinity, file });
     }
@@ -88,7 +88,7 @@ export class BundleFiles {
     return segment !== undefined && offset + storedBytes <= segment.start + segment.writtenBytes;
   }
 
-  /** Returns the bytes, or null if they are gone. They are incomplete if the file is too short. */
+  /** Returns the bytes, or null if they are gone. */
   async read({ offset, storedBytes }: Extent): Promise<Uint8Array | null> {
     const segment = this.#segmentAt(offset);
     if (segment?.file == null) return null;
@@ -96,7 +96,9 @@ export class BundleFiles {
     const reading = segment.file.read(target, offset - segment.start);
     segment.reads.add(reading);
     try {
-      return target.subarray(0, await reading);
+      if ((await reading) === storedBytes) return target;
+      // The file may have been replaced, so nothing is known about any of them.
+      throw (this.#failure = new Error(`${segment.file.path} is too short`));
     } finally {
       segment.reads.delete(reading);
     }
@@ -121,8 +123,7 @@ export class BundleFiles {
       for (const segment of this.#segments.filter(({ unwritten }) => unwritten.length > 0)) await this.#write(segment);
       for (const { offset, storedBytes } of erased) {
         const segment = this.#segmentAt(offset);
-        await segment?.file?.write([new Uint8Array(storedBytes)], offset - segment.start);
-        await segment?.file?.datasync();
+        if (segment !== undefined) await this.#writeAt(segment, [new Uint8Array(storedBytes)], offset - segment.start);
       }
       // An extent's file may have been dropped meanwhile.
       await this.#deleteDropped();
@@ -163,9 +164,19 @@ export class BundleFiles {
     const chunks = segment.unwritten.splice(0);
     const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
     this.unwrittenBytes -= bytes;
-    await segment.file.write(chunks, segment.writtenBytes);
-    await segment.file.datasync();
+    await this.#writeAt(segment, chunks, segment.writtenBytes);
     segment.writtenBytes += bytes;
+  }
+
+  /** Opens the file anew, because somebody may have deleted or replaced the one that reads use. */
+  async #writeAt({ start }: Segment, chunks: readonly Uint8Array[], at: number): Promise<void> {
+    const file = await this.#directory.fileSystem.open(this.#pathOf(start), 'write');
+    try {
+      await file.write(chunks, at);
+      await file.datasync();
+    } finally {
+      await file.close();
+    }
   }
 
   async #deleteDropped(): Promise<void> {

@@ -10,7 +10,6 @@ import type { CancelTimer, Clock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import { MiB } from '../../../lib/sizes.ts';
-import { corruption } from '../../../record/corruption.ts';
 import { StoredRecord } from '../../../record/record.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
@@ -50,6 +49,10 @@ const FILE_PART = 1 / 8;
 /** Reads spend at most this share of the time on new bundles, and can save up this much of it. */
 const TIME_PART = 0.04;
 const SAVED_MILLIS_MAX = 50;
+/**
+ * Where new bundles only push others out, reads get less time. Otherwise they would write for ever.
+ */
+const TIME_PART_WHEN_FULL = 0.01;
 /**
  * A bundle is written again when it can grow by this share. That bounds the bytes for each event.
  */
@@ -105,7 +108,9 @@ export class Bundles {
     if (saved === null || saved.size > this.capacity) return false;
     await parts.fileSystem.unlink(indexPath(parts));
     await parts.fileSystem.syncDirectory(parts.path);
-    await this.#files.open(saved.starts, saved.end, 'write');
+    // No erasure would reach a file that the index does not know.
+    if ((await parts.fileSystem.list(parts.path)).length !== saved.starts.length) return false;
+    await this.#files.open(saved.starts, saved.end);
     for (const place of saved.places) this.#index.add(place);
     this.passed = saved.passed;
     return true;
@@ -170,7 +175,8 @@ export class Bundles {
     } catch (error) {
       // An erasure may have overwritten it during the read.
       if (this.#index.find(streamNumber, windowOf(firstRevision))?.offset !== offset) return null;
-      this.#parts.failed(corruption(`the bundle at offset ${offset} in ${this.#parts.path}`, errorMessage(error)));
+      const what = `the bundle at offset ${offset} in ${this.#parts.path} is damaged, and will be replaced`;
+      this.#parts.failed(new Error(`${what}: ${errorMessage(error)}`));
       await this.#erase([place]).catch(this.#parts.failed);
       return null;
     }
@@ -188,11 +194,13 @@ export class Bundles {
     const { clock } = this.#parts;
     let began = clock.monotonicMillis();
     if (!this.hasRoom || began < this.#restUntil) return;
+    const fullness = Math.max(this.bytes / this.#bytesMax, this.#index.size / this.capacity);
+    const part = fullness > 1 - 2 * FILE_PART ? TIME_PART_WHEN_FULL : TIME_PART;
     const ascending = shown().toSorted((a, b) => a.firstRevision - b.firstRevision);
     for (const appends of Map.groupBy(ascending, ({ firstRevision }) => windowOf(firstRevision)).values()) {
       this.add(stamp, appends);
       const now = clock.monotonicMillis();
-      this.#restUntil = Math.max(this.#restUntil, began - SAVED_MILLIS_MAX / TIME_PART) + (now - began) / TIME_PART;
+      this.#restUntil = Math.max(this.#restUntil, began - SAVED_MILLIS_MAX / TIME_PART) + (now - began) / part;
       if (now < this.#restUntil) return;
       began = now;
     }

@@ -178,9 +178,11 @@ describe('the files', () => {
       bytes.writeUInt8(bytes.readUInt8(back) ^ 0x10, back);
       node.fileSystem.replace(path, at % 10 === 9 ? bytes.subarray(0, back) : bytes);
       expect(await read(node)).toEqual(events);
+      node.bundles.limitTo(1024 * KiB);
+      expect(await read(node)).toEqual(events);
     }
     expect(node.failures.length).toBeGreaterThan(50);
-    expect(node.failures[0]).toHaveProperty('code', 'STORAGE_CORRUPT');
+    expect(String(node.failures[0])).toContain('is damaged, and will be replaced');
   });
 
   it.each(['space', 'memory'])('lose the oldest bundles to a limit of %s', async (limit) => {
@@ -218,6 +220,24 @@ describe('the files', () => {
     await play(third, ERASE_THIRD);
     await third.disturb();
     stopped(node.fileSystem);
+    expect(await (await bundlingNode(node)).files()).toEqual([]);
+  });
+
+  it.each(['replaced', 'deleted'])('keep nothing erased after they were %s during a run', async (how) => {
+    const { node } = await bundled();
+    const path = `${BUNDLES}/${nth(await node.files(), 0)}`;
+    const bytes = Buffer.from(node.fileSystem.bytes(path));
+    await node.fileSystem.unlink(path);
+    if (how === 'replaced') await (await node.fileSystem.open(path, 'create')).write([bytes], 0);
+    await play(node, ERASE_THIRD);
+    await node.disturb();
+    expect([await sizes(node), node.failures.length]).toEqual([[], how === 'deleted' ? 1 : 0]);
+  });
+
+  it('go at a start that finds an unknown one', async () => {
+    const { node } = await bundled();
+    await node.bundles.close();
+    await node.fileSystem.open(`${BUNDLES}/other.zst`, 'create');
     expect(await (await bundlingNode(node)).files()).toEqual([]);
   });
 

@@ -47,6 +47,8 @@ export interface ServerProjection {
   readonly deployedVersion?: number;
   /** Identifies this definition for `replace`. */
   readonly etag?: string;
+  /** The end of the store when it was created or last reset. */
+  readonly resetPosition?: number | undefined;
   /** The GraveyarProjection that declares it in Kubernetes, as `namespace/name`, or else empty. */
   readonly declaredBy?: string;
   readonly status: ServerProjectionStatus;

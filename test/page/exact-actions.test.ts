@@ -191,3 +191,33 @@ it('keeps a filter of parked events current, and discards exactly what it has co
   await visitor().press('Delete');
   await visitor().sees(OUTDATED);
 });
+
+it('leaves one token, which works, when its creation is repeated', async () => {
+  await access.setUser('service', { roles: [] });
+  const own = async () => (await access.tokens()).filter((token) => token.user === 'service');
+  await visitor().open('tokens');
+  await visitor().press('New token');
+  await visitor().front.getByLabel('User').selectOption('service');
+  await loseAnswer('Create');
+  await visitor().press('Create');
+  await visitor().sees('Copy the token now');
+  const secret = /graveyar-token-[\w-]{43}/.exec((await visitor().front.textContent()) ?? '')?.[0];
+  const me = await fetch(new URL('api/v1/me', visitor().page.url()), {
+    headers: { authorization: `Bearer ${secret}` },
+  });
+  expect([await me.json(), await own()]).toMatchObject([{ user: 'service' }, { length: 1 }]);
+});
+
+it('resets a projection once when the answer is lost', async () => {
+  await client.serverProjections.create('counter', 'fromStream("counted").when({ $any() {} })');
+  const resetPosition = async () => (await client.serverProjections.get('counter')).resetPosition;
+  const created = await resetPosition();
+  await visitor().open('projection', { name: 'counter' });
+  await visitor().press('Reset');
+  await loseAnswer('Reset');
+  const reset = await resetPosition();
+  expect(reset).not.toBe(created);
+  await visitor().press('Reset');
+  await visitor().page.getByText('It was reset already').waitFor();
+  expect(await resetPosition()).toBe(reset);
+});

@@ -22,11 +22,11 @@ async function confirm(visitor: Visitor, events: number, typed = `erase ${events
   await visitor.press('Erase for good');
 }
 
-/** Holds back the requests for later pages, or for any page. Returns what lets them pass. */
-async function hold({ page }: Visitor, which: 'later' | 'any'): Promise<() => void> {
+/** Holds back the requests for pages. Returns what lets them pass. */
+async function hold({ page }: Visitor): Promise<() => void> {
   const { promise, resolve } = Promise.withResolvers<null>();
   await page.route('**/api/v1/erasures', async (route) => {
-    if (which === 'any' || route.request().postData()?.includes('pageToken')) await promise;
+    await promise;
     await route.continue();
   });
   return () => resolve(null);
@@ -83,7 +83,7 @@ export const FORGET_TASKS: Tasks = {
     await page.keyboard.press('Escape');
 
     await visitor.fill({ Key: 'guest.id', Reason: 'request 15' });
-    const release = await hold(visitor, 'any');
+    const release = await hold(visitor);
     await visitor.press('Dry run');
     await visitor.sees('0 events found');
     await visitor.fill({ Value: 'ben' });
@@ -192,22 +192,21 @@ export const FORGET_TASKS: Tasks = {
     await visitor.press('Dry run');
     await visitor.page.getByRole('dialog').waitFor();
 
-    let release = await hold(visitor, 'any');
+    const release = await hold(visitor);
     await confirm(visitor, 520);
     await visitor.press('Stop');
     release();
     await visitor.sees('The erasure may be incomplete, so repeat it: you have stopped it');
     expect(await erasedIn(admin, 'motel-99')).toEqual([false]);
 
-    release = await hold(visitor, 'later');
-    const later = visitor.page.waitForRequest((request) => request.postData()?.includes('pageToken') === true);
+    for (const stream of ['motel-new', 'motel-99']) await client.append(stream, [{ type: 'booked' }]);
     await visitor.press('Erase for good');
-    await later;
-    await client.append('motel-new', [{ type: 'booked' }]);
-    release();
-    await visitor.sees('matching events were appended meanwhile');
-    await visitor.press('Erase for good');
-    await visitor.sees('Erased 521 events. The dry run found 520.');
+    await visitor.sees('Erased 519 events, but matching events were appended meanwhile');
+    expect([await erasedIn(admin, 'motel-new'), await erasedIn(admin, 'motel-99')]).toEqual([[false], [false, false]]);
+    await visitor.press('Close');
+    await visitor.press('Dry run');
+    await confirm(visitor, 3);
+    await visitor.sees('Erased 3 events');
     expect(await client.eraseMatching({ streamPrefix: 'motel-' }, { dryRun: true })).toMatchObject({ events: 0 });
   },
 };

@@ -194,10 +194,11 @@ function defaultAcl(accounts: Accounts, method: Define): Some<'setDefaultAcl' | 
 
 function tokens(accounts: Accounts, method: Define): Some<'createToken' | 'revokeToken' | 'listTokens'> {
   return {
-    // Repeating it would create a second token.
+    // Repeating it without an id would create a second token.
     createToken: method('createToken', {
       check: (request) => {
-        const { validMillis } = request;
+        const { validMillis, requestId } = request;
+        if (requestId !== undefined) validateEventId(requestId, () => 'request_id');
         if (validMillis <= TOKEN_MAX_MILLIS) return { ...request, validMillis: validMillis || TOKEN_MILLIS };
         throw invalidArgument('valid_millis', `is ${validMillis}`, `at most ${TOKEN_MAX_MILLIS}, ten years`);
       },

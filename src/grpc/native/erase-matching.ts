@@ -28,7 +28,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { CheckState } from '../../pipeline/erase/cursor.ts';
-import { eraseMatching } from '../../pipeline/erase/erase-matching.ts';
+import { afterDryRun, eraseMatching } from '../../pipeline/erase/erase-matching.ts';
 import type { MatchingErasure, MatchingPage, Resumption } from '../../pipeline/erase/erase-matching.ts';
 import type { Found, Selection } from '../../pipeline/erase/find-targets.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
@@ -58,7 +58,9 @@ export function eraseMatchingMethod(
       const fields = request.fields === undefined ? [] : [request.fields];
       const visibility = await admitted?.checkSelection(request, signal);
       // The token of a dry run, or of another selection or store, would skip matches.
-      const key = uuidOfName(JSON.stringify([system.identity?.lineage, prefix, condition, dryRun, ...fields]));
+      const keyOf = (isDry: boolean): string =>
+        uuidOfName(JSON.stringify([system.identity?.lineage, prefix, condition, isDry, ...fields]));
+      const key = keyOf(dryRun);
       const lateAt = clock.monotonicMillis() + PAGE_MILLIS;
       const { archived } = backups ?? {};
       const finder = {
@@ -68,7 +70,10 @@ export function eraseMatchingMethod(
         isLate: () => clock.monotonicMillis() >= lateAt,
       };
       const earlier = pageToken === '' ? null : readToken(pageToken, key);
-      return answerOf(request, await eraseMatching(request, earlier, finder, visibility), key);
+      const page = await eraseMatching(request, earlier, finder, visibility);
+      const isCounted = dryRun && page.next.phase === 'done';
+      const erasureToken = isCounted ? tokenOf(afterDryRun(request, page.next), keyOf(false)) : undefined;
+      return { ...answerOf(request, page, key), erasureToken };
     },
     encode: (response) => EraseMatchingResponse.encode(response).finish(),
   };
@@ -134,7 +139,7 @@ function answerOf(
     events: targets.reduce((sum, { events }) => sum + events, 0),
     streamIds,
     hasHiddenStreams: streamIds.length < selectedIds.length,
-    nextPageToken: isDone ? '' : Buffer.from(JSON.stringify({ ...next, position, key })).toString('base64url'),
+    nextPageToken: isDone ? '' : tokenOf({ next, position }, key),
     [dryRun ? 'earlierPosition' : 'position']: position ?? undefined,
     shares: condition === null ? [] : sharesOf(targets, streamIds),
     near,
@@ -204,6 +209,10 @@ function keptTextWarnings({ text, reason, requestedBy, fields }: Request, stream
     .map(([place]) => `the text that you select by stays in ${place}, which the store keeps forever`);
 }
 
+function tokenOf({ next, position }: Resumption, key: string): string {
+  return Buffer.from(JSON.stringify({ ...next, position, key })).toString('base64url');
+}
+
 function readToken(token: string, key: string): Resumption {
   const fields = parseObject(Buffer.from(token, 'base64url').toString()) ?? {};
   const { phase, after, end, from, position, count } = fields;
@@ -214,6 +223,7 @@ function readToken(token: string, key: string): Resumption {
     const notes = {
       count: isCount(count) ? count : undefined,
       passedReclaimed: fields['passedReclaimed'] === true,
+      isCounted: fields['isCounted'] === true,
       unreached: unreachedIn(fields),
       check: checkStateIn(fields['check']),
     };

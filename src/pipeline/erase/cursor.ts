@@ -8,6 +8,8 @@ import type { CallerPipeline, EventPipeline } from '../event-pipeline.ts';
 
 /** Where the next batch begins. */
 export interface Cursor {
+  /** Whether a dry run has counted the events below `end`, so that no later one may be erased. */
+  readonly isCounted?: boolean | undefined;
   /** The events from this position on were appended after the selection began. */
   readonly end: number;
   /** A tag or a value goes from `search` to `removed`, and then searches again from `end` on. */

@@ -90,6 +90,12 @@ export async function eraseMatching(
   }
 }
 
+/** Returns where the erasure begins that takes only what this finished dry run has counted. */
+export function afterDryRun(request: MatchingErasure, { end }: Cursor): Resumption {
+  const check = request.fields && new FieldCheck(request.fields).state;
+  return { next: { ...cursorAt(request, end), check, isCounted: true }, position: null };
+}
+
 /** Checks until it is late. After the last event, it returns the cursor at which to erase. */
 async function checkPage(request: Selection, from: Cursor, check: FieldCheck, context: PageContext): Promise<Cursor> {
   for (let next = from; ;) {
@@ -100,7 +106,7 @@ async function checkPage(request: Selection, from: Cursor, check: FieldCheck, co
     const isDone = next.phase === 'done' || (next.phase === 'removed' && check.state.missing.length === 0);
     const refusal = await refusalOf(context, isDone);
     if (refusal !== null) throw refusal;
-    if (isDone) return cursorAt(request, from.end);
+    if (isDone) return { ...cursorAt(request, from.end), isCounted: from.isCounted };
     if (context.isLate()) return next;
   }
 }

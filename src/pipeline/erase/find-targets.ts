@@ -196,7 +196,8 @@ async function wholeStreams(
 ): Promise<Found> {
   // New streams are left out, because a writer could otherwise keep the listing from ending.
   const streams = listed.filter(
-    ({ streamId, firstPosition }) => firstPosition < cursor.end && !isSystemStream(streamId),
+    ({ streamId, firstPosition, lastPosition }) =>
+      (cursor.isCounted === true ? lastPosition : firstPosition) < cursor.end && !isSystemStream(streamId),
   );
   const begun = await mapConcurrently(streams, async (stream) => {
     const from: Count = cursor.count?.[0] === stream.firstPosition ? cursor.count : [stream.firstPosition, 0, 0];

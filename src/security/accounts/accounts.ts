@@ -7,7 +7,7 @@
  * only if the streams have not changed meanwhile. Setting the default ACL is the exception: it
  * replaces whatever was there.
  */
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError, notServing } from '../../domain/errors.ts';
@@ -125,7 +125,7 @@ export class Accounts {
   async setUser(change: UserChange, by: string | null, signal: AbortSignal, seen?: SeenVersion): Promise<void> {
     const { name, password, roles, check } = change;
     checkUserChange(change, this.minPasswordLength);
-    const hash = password === undefined ? undefined : await this.#parts.hasher.hash(password);
+    const hashed = password === undefined ? undefined : await this.#parts.hasher.hash(password);
     const decide: Decide = (directory) => {
       const known = directory.user(name);
       check?.(known);
@@ -133,7 +133,7 @@ export class Accounts {
       return userChanges(directory, {
         name,
         roles: [...new Set(roles ?? known?.roles)],
-        password: hash ?? known?.password ?? null,
+        password: hashed ?? known?.password ?? null,
         ...((change.disabled ?? known?.disabled) === true && { disabled: true }),
       });
     };
@@ -273,20 +273,26 @@ export class Accounts {
 
   /** Creates a token for a user, valid for `validMillis`. */
   async createToken(
-    request: Pick<StoredToken, 'user' | 'description'> & { readonly validMillis: number },
+    request: Pick<StoredToken, 'user' | 'description'> & {
+      readonly validMillis: number;
+      readonly requestId?: string | undefined;
+    },
     by: string | null,
     signal: AbortSignal,
   ): Promise<CreatedToken> {
     const { user, description, validMillis } = request;
     validateText(description, 0, limits.tokenDescriptionBytes, () => 'description');
     const now = this.#timeOfIssue(0);
-    const created = newToken({ user, description, expiresAt: now + validMillis * 1000 });
+    const id = request.requestId && hash('sha256', `${user} ${request.requestId}`).slice(0, 16);
+    const created = newToken({ user, description, expiresAt: now + validMillis * 1000, ...(id && { id }) });
     await this.#change(by, signal, (directory) => {
       if (directory.user(user) === null) throw invalidArgument('user', `there is no user "${user}"`);
-      const own = directory.tokens.filter((token) => token.user === user && token.parent === undefined);
+      const all = directory.tokens.filter((token) => token.user === user && token.parent === undefined);
+      const { own = [], replaced = [] } = Object.groupBy(all, (token) => (token.id === id ? 'replaced' : 'own'));
       const count = own.filter(({ expiresAt }) => expiresAt > now).length;
       checkRoom(count, limits.tokensPerUser, `valid tokens of user "${user}"`);
-      return [{ kind: 'token', value: created.token }, ...surplusOf(own, limits.tokensPerUser, now).map(revocation)];
+      const gone = [...replaced, ...surplusOf(own, limits.tokensPerUser, now)];
+      return [...gone.map(revocation), { kind: 'token', value: created.token }];
     });
     void this.#correctExpiry(created.token.id);
     return created;

@@ -50,6 +50,7 @@ export function statusInMemory(runner: Runner): Omit<ServerProjection, keyof Lag
     version,
     deployedVersion: definition.deployed?.version ?? 0,
     etag: etagOf(definition),
+    resetPosition: checkpoint.emptyAt,
     status,
     error: fault === null ? lastError : faultText(fault),
     fault: fault && { position: fault.position, streamId: fault.streamId, revision: fault.revision, line: fault.line },

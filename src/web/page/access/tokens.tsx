@@ -64,10 +64,10 @@ export function Tokens(): VNode {
 }
 
 function NewToken({ users }: { users: readonly UserJson[] }): VNode {
-  const run = async (values: Values): Promise<VNode> => {
+  const run = async (values: Values, requestId: string): Promise<VNode> => {
     const validMillis = parseDuration(values('validMillis'));
     if (!validMillis) throw new Error('the validity must be a duration above 0, like 12h or 90d');
-    const body = { user: values('user'), description: values('description'), validMillis };
+    const body = { user: values('user'), description: values('description'), validMillis, requestId };
     const { secret } = await send<{ secret: string }>('POST', 'tokens', {}, body);
     return (
       <>

@@ -4,7 +4,7 @@
  * Invariants:
  * - The selection is only in memory and in the bodies of requests. Its streams are not links,
  *   because their ids may contain it. The URL gets only a random id.
- * - The erasure sends the request of the dry run that is shown, and never reads the fields again.
+ * - The erasure sends the request of the dry run that is shown, and takes no later event.
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
@@ -12,7 +12,7 @@ import { APPENDED_MEANWHILE, describeMatches, LOST_ANSWER, NO_MATCH } from '../.
 import { selectsNothing } from '../../../domain/removal/erasure-sum.ts';
 import { describeTypeFields } from '../../../domain/removal/type-fields.ts';
 import { counted } from '../../../lib/text/quantities.ts';
-import { randomId } from '../core/api.ts';
+import { OLD_LEADER, randomId } from '../core/api.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
 import type { PageRoute } from '../core/route.ts';
@@ -174,14 +174,17 @@ function Confirmation({
   const phrase = `erase ${found.events}`;
   const submit = async (values: Values): Promise<void> => {
     if (values('phrase').trim() !== phrase) throw new Error(`To erase these events, type “${phrase}”.`);
+    if (found.erasureToken === undefined) throw new Error(OLD_LEADER);
     own.startedAt ||= new Date(nowMillis()).toISOString();
     const addPage = (events: number): void => {
       own.events += events;
       saveRequest({ ...own, warnings: found.warnings });
     };
     addPage(0);
-    const erased = await run(request, addPage);
-    if (erased.appendedMeanwhile) throw new Error(`Erased ${counted(own.events, 'event')}, but ${APPENDED_MEANWHILE}.`);
+    const erased = await run({ ...request, pageToken: found.erasureToken }, addPage);
+    if (erased.appendedMeanwhile) {
+      throw new Error(`Erased ${counted(own.events, 'event')}, but ${APPENDED_MEANWHILE} after a new dry run.`);
+    }
     // After an interruption, only the dry run has seen all streams.
     const ofDryRun = [...(erased.mayHaveErasedMore ? [LOST_ANSWER] : []), ...found.warnings];
     const all = erased.events < found.events ? ofDryRun : erased.warnings;
@@ -206,9 +209,8 @@ function Confirmation({
       <Limits of={found.warnings} />
       <NearMatches found={found} value={value} />
       <p>
-        You lose <Text of={only.join(', ') || 'the data, metadata and tags'} /> of all events that match when you
-        confirm. {!('streamPrefix' in request) && 'Custom metadata of streams stays, unless a value selects it.'}{' '}
-        {STAYS}
+        You lose <Text of={only.join(', ') || 'the data, metadata and tags'} /> of the events that were found.{' '}
+        {!('streamPrefix' in request) && 'Custom metadata of streams stays, unless a value selects it.'} {STAYS}
       </p>
       <Field label={`Type “${phrase}” to confirm`} name="phrase" required />
       {progress}

@@ -17,6 +17,7 @@ const INCOMPLETE = 'The erasure may be incomplete, so repeat it';
 /** The answer for one page. */
 interface Page extends ErasurePage {
   readonly nextPageToken: string;
+  readonly erasureToken?: string;
   readonly position?: number;
   readonly earlierPosition?: number;
   readonly progress?: ErasurePage['progress'] & { examined: number; remaining: number; advice?: string };
@@ -85,7 +86,13 @@ async function sumPages(
   const onDoubt = request.dryRun ? undefined : sum.onDoubt;
   let page: Page | undefined;
   do {
-    page = await send<Page>('POST', 'erasures', {}, { ...request, pageToken: page?.nextPageToken }, onDoubt);
+    page = await send<Page>(
+      'POST',
+      'erasures',
+      {},
+      { ...request, ...(page && { pageToken: page.nextPageToken }) },
+      onDoubt,
+    );
     show(page, sum.add(page).events);
     signal.throwIfAborted();
   } while (page.nextPageToken !== '');

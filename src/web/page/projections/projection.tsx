@@ -101,8 +101,13 @@ function FaultActions({ name, position }: { name: string; position: number }): V
   );
 }
 
-function Actions({ name, status, fault }: Projection): VNode {
+function Actions({ name, status, fault, resetPosition }: Projection): VNode {
   const change = changeOf(name);
+  const reset = async (): Promise<string> => {
+    // An attempt whose answer was lost may have finished, and a second reset would emit all again.
+    const { projection: now } = await get<{ projection: Projection }>('projections/-', { name });
+    return now.resetPosition === resetPosition ? change('reset', 'The reset has begun')() : 'It was reset already';
+  };
   const remove = async (values: Values): Promise<string> => {
     await send('DELETE', 'projections/-', { name, eraseOutput: values('output') !== '' });
     go(link('projections'));
@@ -134,13 +139,7 @@ function Actions({ name, status, fault }: Projection): VNode {
           <p>Its states stay readable, and fall behind until you start it again.</p>
         </Action>
       )}
-      <Action
-        key="reset"
-        label="Reset"
-        title="Reset this projection?"
-        danger
-        run={change('reset', 'The reset has begun')}
-      >
+      <Action key="reset" label="Reset" title="Reset this projection?" danger run={reset}>
         <p>
           This erases the states, results and emitted events of <Text of={name} /> for good. It then begins again with
           the first event, so subscribers get all its output again. What it derived from deleted or expired events is

@@ -310,6 +310,8 @@ export interface CreateTokenRequest {
   description: string;
   /** Lifetime in milliseconds, at most ten years. 0: 90 days. */
   validMillis: number;
+  /** A UUID. A repetition with it replaces the first token, whose secret may have been lost. */
+  requestId?: string | undefined;
 }
 
 /** Response of CreateToken. */
@@ -2048,7 +2050,7 @@ export const RemoveDefaultAclResponse: MessageFns<RemoveDefaultAclResponse> = {
 };
 
 function createBaseCreateTokenRequest(): CreateTokenRequest {
-  return { user: "", description: "", validMillis: 0 };
+  return { user: "", description: "", validMillis: 0, requestId: undefined };
 }
 
 export const CreateTokenRequest: MessageFns<CreateTokenRequest> = {
@@ -2061,6 +2063,9 @@ export const CreateTokenRequest: MessageFns<CreateTokenRequest> = {
     }
     if (message.validMillis !== 0) {
       writer.uint32(24).uint64(message.validMillis);
+    }
+    if (message.requestId !== undefined) {
+      writer.uint32(34).string(message.requestId);
     }
     return writer;
   },
@@ -2100,6 +2105,14 @@ export const CreateTokenRequest: MessageFns<CreateTokenRequest> = {
             }
 
             message.validMillis = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.requestId = reader.string();
             continue;
           }
         }

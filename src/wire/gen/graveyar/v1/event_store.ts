@@ -1374,6 +1374,11 @@ export interface EraseMatchingResponse {
   kept: string[];
   /** With `fields`: what the readable events of this page had. Add up those of all pages. */
   types: TypeFields[];
+  /**
+   * On the last page of a dry run: as the first page_token of the erasure, it leaves out whatever was
+   * appended after the dry run began. A stream_prefix then leaves out the streams that have grown.
+   */
+  erasureToken?: string | undefined;
 }
 
 /** The selected events of one type. */
@@ -7124,6 +7129,7 @@ function createBaseEraseMatchingResponse(): EraseMatchingResponse {
     summaryWarnings: undefined,
     kept: [],
     types: [],
+    erasureToken: undefined,
   };
 }
 
@@ -7170,6 +7176,9 @@ export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
     }
     for (const v of message.types) {
       TypeFields.encode(v!, writer.uint32(114).fork()).join();
+    }
+    if (message.erasureToken !== undefined) {
+      writer.uint32(122).string(message.erasureToken);
     }
     return writer;
   },
@@ -7297,6 +7306,14 @@ export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
             }
 
             message.types.push(TypeFields.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.erasureToken = reader.string();
             continue;
           }
         }

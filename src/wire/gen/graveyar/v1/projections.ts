@@ -504,6 +504,8 @@ export interface ServerProjection {
   declaredBy: string;
   /** The version of the last EnsureProjection that took effect, or 0. */
   deployedVersion: number;
+  /** The end of the store when it was created or last reset. */
+  resetPosition?: number | undefined;
 }
 
 /** The event that a projection cannot handle. */
@@ -2757,6 +2759,7 @@ function createBaseServerProjection(): ServerProjection {
     etag: "",
     declaredBy: "",
     deployedVersion: 0,
+    resetPosition: undefined,
   };
 }
 
@@ -2821,6 +2824,9 @@ export const ServerProjection: MessageFns<ServerProjection> = {
     }
     if (message.deployedVersion !== 0) {
       writer.uint32(160).uint64(message.deployedVersion);
+    }
+    if (message.resetPosition !== undefined) {
+      writer.uint32(168).uint64(message.resetPosition);
     }
     return writer;
   },
@@ -2996,6 +3002,14 @@ export const ServerProjection: MessageFns<ServerProjection> = {
             }
 
             message.deployedVersion = longToNumber(reader.uint64());
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.resetPosition = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -42,10 +42,19 @@ export function childrenOf(pid: number): number[] {
   });
 }
 
+/** The processor time of the children that have ended, and that the process has waited for. */
+export function endedChildrenCpuMillis(pid: number): number {
+  return cpuMillisAt(pid, 13);
+}
+
 function usageOf(pid: number): ChildUsage {
+  return { pid, cpuMillis: cpuMillisAt(pid, 11) };
+}
+
+/** Adds the user time in this field of the process's status, and the system time in the next. */
+function cpuMillisAt(pid: number, field: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   // The name in parentheses may contain anything. Fields are counted after it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  const cpuMillis = (Number(fields[11]) + Number(fields[12])) * MILLIS_A_TICK;
-  return { pid, cpuMillis };
+  return (Number(fields[field]) + Number(fields[field + 1])) * MILLIS_A_TICK;
 }

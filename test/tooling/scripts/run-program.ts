@@ -18,6 +18,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     tail: ['bench/latency/slow-appends.ts', 'what happens during the slowest appends'],
     start: ['bench/latency/command-start.ts', 'how long a command and a server of the built package take to start'],
     restarts: ['bench/latency/run-restarts.ts', 'what a client feels of a rolling update'],
+    breadth: ['bench/breadth/run-breadth.ts', 'processor time of each feature through each interface'],
     reads: ['bench/reads.ts', 'processor time of reads and of deliveries to subscribers'],
     search: ['bench/search/run-search.ts', 'searches compared with a read, and appends during a search'],
     indexes: ['bench/search/run-indexes.ts', 'lookups in a small and a large store, and what indexes cost appends'],

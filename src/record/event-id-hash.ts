@@ -7,6 +7,7 @@
  */
 import { CanonicalEvent } from './canonical-event.ts';
 import type { EventId, ProposedEvent } from '../domain/event.ts';
+import { readUtf8 } from './utf8.ts';
 
 /** The two halves. `high` selects the bucket. */
 export interface EventIdHash {
@@ -73,6 +74,24 @@ export function hashText(value: string, hash: EventIdHash): void {
   }
   hash.high = finish(high ^ value.length);
   hash.low = finish(low ^ value.length);
+}
+
+/** Like {@link hashText}, for the text whose UTF-8 lies from `start` up to `end`. */
+export function hashUtf8(bytes: Uint8Array, start: number, end: number, hash: EventIdHash): void {
+  let high = HIGH_SEED;
+  let low = LOW_SEED;
+  for (let i = start; i < end; i += 2) {
+    const word = ((bytes[i] ?? 0) << 16) | (i + 1 < end ? (bytes[i + 1] ?? 0) : 0);
+    // Only in ASCII is each byte a unit of UTF-16.
+    if ((word & 0x80_0080) !== 0) {
+      hashText(readUtf8(bytes, start, end), hash);
+      return;
+    }
+    high = mix(high, word);
+    low = mix(low, word);
+  }
+  hash.high = finish(high ^ (end - start));
+  hash.low = finish(low ^ (end - start));
 }
 
 /** Writes the hash of two safe integers into `hash`. */

@@ -75,6 +75,21 @@ export function readFacts(bytes: Uint8Array, start: number, end: number, streamI
   return { streamId, type, tags: tags ?? NO_TAGS };
 }
 
+/** Gets the place of a text that is not decoded. */
+export type TextVisitor = (bytes: Uint8Array, start: number, end: number) => void;
+
+/** Like {@link readFacts}, but returns only the type, and shows each tag to `visit`. */
+export function readTypeAndTags(bytes: Uint8Array, start: number, end: number, visit: TextVisitor): string {
+  const reader = new FieldCursor(bytes, start, end);
+  let type = '';
+  while (reader.step()) {
+    if (reader.tag === TYPE) type = readUtf8(bytes, reader.start, reader.end);
+    else if (reader.tag === TAGS) visit(bytes, reader.start, reader.end);
+    else if (reader.tag !== ID) break;
+  }
+  return type;
+}
+
 /**
  * The end of the type of an event without tags, whose type directly follows its id. Returns -1 if
  * the message does not have this form or is damaged; use {@link readFacts} then.

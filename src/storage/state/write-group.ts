@@ -62,7 +62,8 @@ export function writeGroup(
   found: ReadonlyMap<StoredAppend, IndexTerms> | null = null,
 ): readonly Page[] {
   const pages = [...pagesOf(group)];
-  for (const page of pages) writePage(batch, page, found);
+  const written = pages.map((page) => ({ terms: writePage(batch, page, found), position: page.position }));
+  IndexTerms.putTagKeys(written, (key) => batch.put(key, EMPTY));
   if (batch.putJournal !== undefined) batch.putJournal(journalOfPages(pages));
   else for (const page of pages) writePlaces(batch, page, heads);
   return pages;
@@ -91,7 +92,8 @@ function writePlaces(batch: WriteBatch, page: Page, heads: Map<string, StreamHea
   }
 }
 
-function writePage(batch: WriteBatch, page: Page, found: ReadonlyMap<StoredAppend, IndexTerms> | null): void {
+/** Writes all but the keys of the page's tags. */
+function writePage(batch: WriteBatch, page: Page, found: ReadonlyMap<StoredAppend, IndexTerms> | null): IndexTerms {
   const [first] = page.appends;
   // A stub stays in its page, as when this member had reclaimed the record itself.
   const isLarge = page.bytes.length > INLINE_PAGE_BYTES && !(first instanceof RecordStub);
@@ -105,5 +107,5 @@ function writePage(batch: WriteBatch, page: Page, found: ReadonlyMap<StoredAppen
     if (!(append instanceof RemovedRange || append instanceof RecordStub)) terms.add(append);
   }
   for (const type of terms.types) batch.put(typeKey(type, page.position), EMPTY);
-  for (const key of terms.tagKeys(page.position)) batch.put(key, EMPTY);
+  return terms;
 }

@@ -1,5 +1,7 @@
 // The keys of a page's tags are the same, whether it has few tags or many.
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { hashText, hashUtf8 } from '../../../../src/record/event-id-hash.ts';
 import type { StoredAppend } from '../../../../src/record/stored-append.ts';
 import { IndexTerms } from '../../../../src/storage/state/index-terms.ts';
 import { keyText, tagKey } from '../../../../src/storage/state/keys.ts';
@@ -25,3 +27,27 @@ it.each([3, 1023, 1024, 5000])(
     expect(keysOf(terms)).toEqual(keysFor(numbered(2)));
   },
 );
+
+it('gives each page the keys of its own tags, when it sorts those of several', () => {
+  const pages = [termsOf(0, 2000), new IndexTerms(), termsOf(1, 3)].map((terms, position) => ({ terms, position }));
+  const keys: string[] = [];
+  IndexTerms.putTagKeys(pages, (key) => keys.push(keyText(key)));
+  const wanted = pages.flatMap(({ terms, position }) => Array.from(terms.tagKeys(position), keyText)).sort();
+  expect(keys.toSorted()).toEqual(wanted);
+  expect(keys.map((key) => key.slice(0, 3))).toEqual(wanted.map((key) => key.slice(0, 3)));
+});
+
+it('hashes the bytes of a tag like its text', async () => {
+  await fc.assert(
+    fc.property(fc.oneof(fc.string({ unit: 'binary-ascii' }), fc.string({ unit: 'binary' })), (tag) => {
+      const [ofText, ofBytes] = [
+        { high: 0, low: 0 },
+        { high: 0, low: 0 },
+      ];
+      const bytes = Buffer.from(`é${tag}é`);
+      hashText(tag, ofText);
+      hashUtf8(bytes, 2, bytes.length - 2, ofBytes);
+      expect(ofBytes).toEqual(ofText);
+    }),
+  );
+});

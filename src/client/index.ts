@@ -120,8 +120,8 @@ export type { CommandHandler, CommandHandlerOptions, CommandOptions } from './co
 export type { CommandResult } from './commands/command-execution.ts';
 export type { Decider } from './commands/decider.ts';
 export type { QueryTarget } from './commands/query-boundary.ts';
-export type { ReadModel, ReadModelLag } from './read-models/read-model.ts';
-export type { Removal } from './read-models/definition.ts';
+export type { ReadModel, ReadModelLag, ReadModelMetrics } from './read-models/read-model.ts';
+export type { BatchReadModelOptions, Removal } from './read-models/definition.ts';
 export type { Checkpoint, ReadModelDatabase } from './read-models/database.ts';
 export { memoryDatabase } from './read-models/database.ts';
 export { postgresDatabase } from './read-models/postgres-database.ts';

@@ -3,7 +3,8 @@
  *
  * A failed transaction is rolled back, and the events before the suspect are applied again without
  * it. That needs no savepoints, and also finds an event that fails only later: at the commit, or at
- * the next statement after its handler has caught an error.
+ * the next statement after its handler has caught an error. If a handler fails at a run of several
+ * events, it gets them again one by one.
  *
  * Invariant: nothing that a handler wrote for a skipped event is kept. An event is skipped only if
  * it is unreadable, or has failed twice with no outage in between, the second time alone.
@@ -14,11 +15,10 @@ import { errorMessage } from '../../lib/error-message.ts';
 import { GraveyarError } from '../errors.ts';
 import { asHandlerOf } from '../own-handler.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
-import type { ClientParts } from '../typed/untyped-client.ts';
 import { skipsOf, storeText } from './checkpoint.ts';
 import { LOST, Outage } from './claim.ts';
-import type { ReadModelClaim } from './claim.ts';
-import type { ReadModelDefinition } from './definition.ts';
+import type { ReadModelClaim, ReadModelParts } from './claim.ts';
+import type { ReadModelDefinition, Run } from './definition.ts';
 
 /** A batch takes no further event after this time, so that stops and upgrades need not wait. */
 const BATCH_MILLIS_MAX = 1_000;
@@ -33,11 +33,13 @@ interface Attempt {
   /** The number of events that the transaction has begun. */
   count: number;
   isCommitting: boolean;
+  /** Whether a handler is applying several events at once. */
+  isInRun: boolean;
   readonly skipped: Failure[];
 }
 
 export class Batches {
-  readonly #parts: ClientParts;
+  readonly #parts: ReadModelParts;
   readonly #definition: ReadModelDefinition;
   readonly #claim: ReadModelClaim;
   /**
@@ -45,9 +47,11 @@ export class Batches {
    * committed, or, if each failure makes the read model begin anew, for as long as it runs.
    */
   readonly #suspects = new Map<string, { readonly error: unknown; readonly isBad: boolean }>();
+  /** The last position of a run that has failed, or -1. It is kept as long as a suspect is. */
+  #singlyThrough = -1;
   #cannotRollBack = false;
 
-  constructor(parts: ClientParts, definition: ReadModelDefinition, claim: ReadModelClaim) {
+  constructor(parts: ReadModelParts, definition: ReadModelDefinition, claim: ReadModelClaim) {
     this.#parts = parts;
     this.#definition = definition;
     this.#claim = claim;
@@ -55,8 +59,10 @@ export class Batches {
 
   /** Notes that this instance has become active, at this position of the read model. */
   beginAt(position: number | null): void {
-    this.#cannotRollBack = position === null && this.#suspects.size > 0;
-    if (!this.#cannotRollBack) this.#suspects.clear();
+    this.#cannotRollBack = position === null && (this.#suspects.size > 0 || this.#singlyThrough >= 0);
+    if (this.#cannotRollBack) return;
+    this.#suspects.clear();
+    this.#singlyThrough = -1;
   }
 
   /**
@@ -68,7 +74,7 @@ export class Batches {
     let size = batchSize;
     for (let first = 0; first < events.length;) {
       const batch = events.slice(first, first + size);
-      const attempt: Attempt = { count: 0, isCommitting: false, skipped: [] };
+      const attempt: Attempt = { count: 0, isCommitting: false, isInRun: false, skipped: [] };
       try {
         await asHandlerOf(this.#definition, () => this.#commit(batch, store, attempt, signal));
         first += attempt.count;
@@ -77,10 +83,15 @@ export class Batches {
         if (error instanceof Outage) this.#suspects.clear();
         const event = batch[attempt.count - 1];
         if (event === undefined || error instanceof Outage) throw error;
+        this.#parts.counts.failures += 1;
         const hasFailedBefore = this.#suspects.has(keyOf(event));
         const maySkip =
           !isNotice(event) && attempt.skipped.at(-1)?.event !== event && database.isSetupError?.(error) !== true;
-        if (attempt.isCommitting && attempt.count > 1) {
+        if (attempt.isInRun) {
+          this.#singlyThrough = event.position;
+          const what = `${this.#definition.title} failed at a batch that ends at position ${event.position}`;
+          this.#parts.warn(`${what}, and tries its events one by one: ${errorMessage(error)}`);
+        } else if (attempt.isCommitting && attempt.count > 1) {
           size = Math.ceil(attempt.count / 2);
         } else if (skip !== undefined && (maySkip || !hasFailedBefore)) {
           this.#suspects.set(keyOf(event), { error, isBad: hasFailedBefore });
@@ -112,20 +123,23 @@ export class Batches {
     attempt: Attempt,
     signal: AbortSignal,
   ): Promise<void> {
-    const { clock, warn } = this.#parts;
+    const { clock, warn, counts } = this.#parts;
     await this.#claim.commit(async (tx, saved) => {
       // An application's adapter may run this again after a conflict.
-      Object.assign(attempt, { count: 0, isCommitting: false, skipped: [] });
+      Object.assign(attempt, { count: 0, isCommitting: false, isInRun: false, skipped: [] });
       const end = clock.monotonicMillis() + BATCH_MILLIS_MAX;
       const before = skipsOf(saved);
       let { inARow } = before;
-      for (const event of batch) {
+      for (let event = batch[0]; event !== undefined; event = batch[attempt.count]) {
         const isAlone = this.#suspects.get(keyOf(event))?.isBad === false;
         if (isAlone && attempt.count > 0) break;
-        attempt.count += 1;
-        await this.#applyOne(event, tx, attempt.skipped, inARow);
+        const run = this.#definition.prepareRun(batch, attempt.count, this.#joinsRun);
+        attempt.count += run?.count ?? 1;
+        attempt.isInRun = run !== null;
+        await (run === null ? this.#applyOne(event, tx, attempt.skipped, inARow) : this.#applyRun(run, tx));
         if (!isNotice(event)) inARow = attempt.skipped.at(-1)?.event === event ? inARow + 1 : 0;
         this.#definition.database.checkTransaction?.(tx);
+        attempt.isInRun = false;
         if (isAlone || clock.monotonicMillis() >= end) break;
       }
       attempt.isCommitting = true;
@@ -133,8 +147,22 @@ export class Batches {
       return { position: batch[attempt.count - 1]?.position ?? null, store: storeText(store, this.#definition, skips) };
     }, signal);
     for (const failure of attempt.skipped) warn(this.#describe('skipped', failure));
-    if (this.#cannotRollBack || this.#suspects.size === 0) return;
+    counts.handled += attempt.count - attempt.skipped.length;
+    if (this.#cannotRollBack) return;
+    if ((batch[attempt.count - 1]?.position ?? -1) >= this.#singlyThrough) this.#singlyThrough = -1;
+    if (this.#suspects.size === 0) return;
     for (const event of batch.slice(0, attempt.count)) this.#suspects.delete(keyOf(event));
+  }
+
+  readonly #joinsRun = (event: RecordedEvent): boolean =>
+    event.position > this.#singlyThrough && (this.#suspects.size === 0 || !this.#suspects.has(keyOf(event)));
+
+  #applyRun({ count, apply }: Run, tx: unknown): Promise<unknown> {
+    const attributes = {
+      'messaging.consumer.group.name': this.#definition.name,
+      'messaging.batch.message_count': count,
+    };
+    return this.#parts.traces.around('process batch', attributes, async () => await apply(tx));
   }
 
   #applyOne(event: RecordedEvent, tx: unknown, skipped: Failure[], skipsInARow: number): unknown {

@@ -32,6 +32,17 @@ export class Outage extends Error {}
 export interface ReadModelParts extends ClientParts {
   /** Like `warn`, for a problem that every read of the checkpoint would report again. */
   readonly warnOnce: (message: string) => void;
+  readonly counts: ReadModelCounts;
+}
+
+/** What the runs of one `ReadModel` object have done. */
+export interface ReadModelCounts {
+  /** Events and removals that were committed. */
+  handled: number;
+  /** Transactions that were rolled back because of an event or a handler. */
+  failures: number;
+  /** Attempts that have ended because the database was not available. */
+  outages: number;
 }
 
 export class ReadModelClaim {

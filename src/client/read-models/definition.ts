@@ -23,8 +23,8 @@ export interface Removal extends Pick<NoticeData, 'kind' | 'streamId' | 'fields'
   readonly position: number;
 }
 
-/** Options of `TypedClient.readModel`. */
-export interface ReadModelOptions<E extends DomainEvent, Tx> {
+/** The options that do not depend on the kind of handler. */
+interface SharedOptions<Tx> {
   /** Names the read model's checkpoint. Instances with the same name and database take turns. */
   readonly name: string;
   /**
@@ -40,8 +40,6 @@ export interface ReadModelOptions<E extends DomainEvent, Tx> {
   readonly filter?: FilterInput | StreamsAndTypes;
   /** Makes the read model empty, or creates it. Runs before the first event, and for a rebuild. */
   readonly reset: (tx: NoInfer<Tx>) => unknown;
-  /** Applies an event. Only what it writes with `tx` takes effect exactly once. */
-  readonly handle: (event: TypedEvent<E>, tx: NoInfer<Tx>) => unknown;
   /**
    * Applies an erasure, deletion or truncation, in order with the events. It may name events that
    * the read model never had, or has removed already. With `fields`, the events stay, and have lost
@@ -58,8 +56,8 @@ export interface ReadModelOptions<E extends DomainEvent, Tx> {
    */
   readonly expiryCheckMillis?: number;
   /**
-   * Skips events that are unreadable, or at which `handle` fails twice. It runs in their place to
-   * record them, and may throw to stop instead. Without this function, the read model stops at such
+   * Skips events that are unreadable, or at which the handler fails twice. It runs in their place
+   * to record them, and may throw to stop instead. Without this function, the read model stops at such
    * an event.
    */
   readonly skip?: (failure: { readonly event: RecordedEvent; readonly error: Error }, tx: NoInfer<Tx>) => unknown;
@@ -72,6 +70,33 @@ export interface ReadModelOptions<E extends DomainEvent, Tx> {
    * times in this period, and takes over from a stopped instance at its next check. Default: 5,000.
    */
   readonly takeOverMillis?: number;
+}
+
+/** Options of `TypedClient.readModel`, with a handler for each event. */
+export interface ReadModelOptions<E extends DomainEvent, Tx> extends SharedOptions<Tx> {
+  /** Applies an event. Only what it writes with `tx` takes effect exactly once. */
+  readonly handle: (event: TypedEvent<E>, tx: NoInfer<Tx>) => unknown;
+  readonly handleBatch?: undefined;
+}
+
+/** Options of `TypedClient.readModel`, with a handler for many events. */
+export interface BatchReadModelOptions<E extends DomainEvent, Tx> extends SharedOptions<Tx> {
+  /**
+   * Applies 1 to `batchSize` events, which are in order and have no removal between them. Only what
+   * it writes with `tx` takes effect exactly once. If it fails, that is rolled back, and it gets
+   * the same events one by one.
+   */
+  readonly handleBatch: (events: readonly TypedEvent<E>[], tx: NoInfer<Tx>) => unknown;
+  readonly handle?: undefined;
+}
+
+/** A read model has one of the two handlers. */
+export type AnyReadModelOptions<E extends DomainEvent, Tx> = ReadModelOptions<E, Tx> | BatchReadModelOptions<E, Tx>;
+
+/** Consecutive events that one call of a handler applies. */
+export interface Run {
+  readonly count: number;
+  readonly apply: (tx: unknown) => unknown;
 }
 
 /** Hashes that tell read models with the same name apart. */
@@ -94,7 +119,16 @@ export interface ReadModelDefinition {
   readonly reset: (tx: unknown) => unknown;
   /** Decodes an event or notice, and returns what applies it. Throws UnreadableEventError. */
   readonly prepare: (event: RecordedEvent) => (tx: unknown) => unknown;
-  readonly skip: ReadModelOptions<DomainEvent, unknown>['skip'];
+  /**
+   * Decodes events up to the first that is unreadable, a notice, or refused by `joins`. Returns
+   * null if those are fewer than two, or if the handler takes single events.
+   */
+  readonly prepareRun: (
+    events: readonly RecordedEvent[],
+    from: number,
+    joins: (event: RecordedEvent) => boolean,
+  ) => Run | null;
+  readonly skip: SharedOptions<unknown>['skip'];
   readonly skipsInARowMax: number;
   readonly remove: (removal: Removal, tx: unknown) => Promise<void>;
   readonly expiryCheckMillis: number | null;
@@ -109,6 +143,7 @@ const KEYS = [
   'filter',
   'reset',
   'handle',
+  'handleBatch',
   'handleRemoval',
   'expiryCheckMillis',
   'skip',
@@ -119,17 +154,21 @@ const KEYS = [
 
 /** Checks the options. Throws InvalidArgumentError. */
 export function defineReadModel<E extends DomainEvent, Tx>(
-  options: ReadModelOptions<E, Tx>,
+  options: AnyReadModelOptions<E, Tx>,
   decode: (event: RecordedEvent) => TypedEvent<E>,
 ): ReadModelDefinition {
   checkKeys(options, KEYS, 'options');
   const filter = (options.filter ?? null) === null ? undefined : checkFilter(options.filter as FilterInput);
-  const { name, version, database, reset, handle, handleRemoval, skip } = options;
+  const { name, version, database, reset, handle, handleBatch, handleRemoval, skip } = options;
   const { batchSize = 500, takeOverMillis = 5_000, skipsInARowMax } = options;
   checkObject(database, 'options.database');
   checkFunction(Reflect.get(database, 'checkpoint'), 'options.database.checkpoint');
   checkFunction(reset, 'options.reset');
-  checkFunction(handle, 'options.handle');
+  if (handleBatch === undefined) checkFunction(handle, 'options.handle');
+  else checkFunction(handleBatch, 'options.handleBatch');
+  if ([handle, handleBatch].every(Boolean)) {
+    throw invalid('options.handleBatch', 'is given together with options.handle', 'only one of them');
+  }
   if (handleRemoval !== undefined) checkFunction(handleRemoval, 'options.handleRemoval');
   if (skip !== undefined) checkFunction(skip, 'options.skip');
   const remove = async (removal: Removal, tx: unknown): Promise<void> => {
@@ -149,7 +188,7 @@ export function defineReadModel<E extends DomainEvent, Tx>(
     version: version === undefined ? 0 : checkWhole(version, 'options.version', 1),
     fingerprint: {
       filter: hashOf(filterText(filter)),
-      code: hashOf([reset, handle, handleRemoval].map(String).join().replaceAll(/\s/gu, '')),
+      code: hashOf([reset, handle ?? handleBatch, handleRemoval].map(String).join().replaceAll(/\s/gu, '')),
     },
     source: { ...(filter === undefined ? {} : { filter }), includeRemovals: handleRemoval !== undefined },
     database,
@@ -157,7 +196,20 @@ export function defineReadModel<E extends DomainEvent, Tx>(
     prepare(event) {
       if (isNotice(event)) return (tx) => applyNotice(event, tx);
       const decoded = decode(event);
-      return (tx) => handle(decoded, tx as Tx);
+      return (tx) => (handleBatch === undefined ? handle(decoded, tx as Tx) : handleBatch([decoded], tx as Tx));
+    },
+    prepareRun(events, from, joins) {
+      if (handleBatch === undefined) return null;
+      const decoded: TypedEvent<E>[] = [];
+      for (let event = events[from]; event && !isNotice(event) && joins(event); event = events[from + decoded.length]) {
+        try {
+          decoded.push(decode(event));
+        } catch {
+          // `prepare` reports the error when this event has its turn.
+          break;
+        }
+      }
+      return decoded.length < 2 ? null : { count: decoded.length, apply: (tx) => handleBatch(decoded, tx as Tx) };
     },
     skip: skip && ((failure, tx) => skip(failure, tx as Tx)),
     skipsInARowMax: skipsInARowMax === undefined ? Infinity : checkWhole(skipsInARowMax, 'options.skipsInARowMax'),
@@ -168,7 +220,7 @@ export function defineReadModel<E extends DomainEvent, Tx>(
   };
 }
 
-function checkExpiry<E extends DomainEvent, Tx>(options: ReadModelOptions<E, Tx>): number | null {
+function checkExpiry<Tx>(options: SharedOptions<Tx>): number | null {
   const { expiryCheckMillis, handleRemoval, filter } = options;
   const field = 'options.expiryCheckMillis';
   if (expiryCheckMillis === undefined) return null;

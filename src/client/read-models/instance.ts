@@ -55,6 +55,7 @@ export class Instance {
       await this.#runClaimed(await this.#claim.take(signal), signal);
     } catch (error) {
       if (!(error instanceof Outage)) throw error;
+      this.#parts.counts.outages += 1;
       this.#parts.warn(`${this.#definition.title} will try again, because ${error.message}`);
       await pause(this.#parts.clock, this.#backoff.next(), signal);
     }

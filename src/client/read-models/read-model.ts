@@ -27,7 +27,7 @@ import {
   storeOf,
   versionOf,
 } from './checkpoint.ts';
-import type { ReadModelParts } from './claim.ts';
+import type { ReadModelCounts, ReadModelParts } from './claim.ts';
 import { describeOutage, isTransient } from './database.ts';
 import type { Checkpoint } from './database.ts';
 import type { ReadModelDefinition } from './definition.ts';
@@ -48,6 +48,15 @@ export interface ReadModelLag {
   readonly skipped: number;
   /** Why the read model has stopped. It is set until an instance runs it again. */
   readonly failure?: string;
+}
+
+/** Numbers to export. Those that come from {@link ReadModelLag} are NaN while it is unknown. */
+export interface ReadModelMetrics extends Readonly<ReadModelCounts> {
+  readonly lagPositions: number;
+  readonly lagMillis: number;
+  readonly skipped: number;
+  /** 1 if a failure has stopped the read model, and 0 otherwise. */
+  readonly stopped: number;
 }
 
 /** Options of {@link ReadModel.run}. */
@@ -91,7 +100,7 @@ export class ReadModel {
       if (message !== warned) parts.warn(message);
       warned = message;
     };
-    this.#parts = { ...parts, warnOnce };
+    this.#parts = { ...parts, warnOnce, counts: { handled: 0, failures: 0, outages: 0 } };
     this.#definition = definition;
     this.#waiters = new Waiters(parts.clock, (wanted, signal) => this.#checkProgress(wanted, signal));
   }
@@ -203,6 +212,22 @@ export class ReadModel {
       const millis = Math.max(0, Math.round((this.#parts.clock.nowMicros() - first.createdAt) / 1000));
       return { positions: Math.max(0, last.position - first.position) + 1, millis, ...state };
     });
+  }
+
+  /**
+   * Returns the lag, and what this object's runs have done. If the lag cannot be measured, it warns
+   * instead of rejecting, so that an outage does not hide the counts.
+   */
+  async metrics(options: CallOptions = {}): Promise<ReadModelMetrics> {
+    checkOptions(options, CALL_KEYS);
+    const lag = await this.lag(options).catch((error: unknown) => {
+      options.signal?.throwIfAborted();
+      this.#parts.warnOnce(`the lag of ${this.#definition.title} is unknown: ${errorMessage(error)}`);
+      return null;
+    });
+    const { positions = NaN, millis = NaN, skipped = NaN } = lag ?? {};
+    const stopped = lag === null ? NaN : Number(lag.failure !== undefined);
+    return { lagPositions: positions, lagMillis: millis, skipped, stopped, ...this.#parts.counts };
   }
 
   /** Checks the read model once for a poll. See `Waiters`. */

@@ -19,7 +19,7 @@ import type { ErasedMatches, EraseMatchingOptions, EraseSelector } from '../eras
 import type { EraseEventsOptions, Revisions } from '../erasure.ts';
 import type { NewEvent } from '../new-event.ts';
 import { defineReadModel } from '../read-models/definition.ts';
-import type { ReadModelOptions } from '../read-models/definition.ts';
+import type { AnyReadModelOptions } from '../read-models/definition.ts';
 import { ReadModel } from '../read-models/read-model.ts';
 import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
@@ -192,7 +192,7 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
    * });
    * await products.run({ untilCaughtUp: true });
    */
-  readModel<Tx>(options: ReadModelOptions<E, Tx>): ReadModel {
+  readModel<Tx>(options: AnyReadModelOptions<E, Tx>): ReadModel {
     return new ReadModel(
       this.#parts,
       defineReadModel(this.#codec.queries.inFilterOf(options), (event) => this.#codec.decode(event)),

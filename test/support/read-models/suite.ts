@@ -4,7 +4,7 @@
  */
 import { expect, it, onTestFinished } from 'vitest';
 import { DeadlineExceededError, GraveyarClient, StoreChangedError } from '../../../src/client/index.ts';
-import type { ReadModelOptions, ReadModelDatabase } from '../../../src/client/index.ts';
+import type { BatchReadModelOptions, ReadModelOptions, ReadModelDatabase } from '../../../src/client/index.ts';
 import { startTestStore } from '../../../src/testing/index.ts';
 import { eventually } from '../eventually.ts';
 
@@ -58,6 +58,22 @@ export function readModelSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): voi
         takeOverMillis: 250,
         ...options,
       });
+    /** The handler fails after its writes, if it gets one of the `bad` positions. */
+    const batches: number[][] = [];
+    const inBatches = (bad: readonly number[], options: Partial<BatchReadModelOptions<Counted, Tx>> = {}) =>
+      client.typed<Counted>().readModel({
+        name: 'batches',
+        database: db.open(),
+        filter: { kind: 'stream-prefix', prefix: 'in' },
+        reset: db.reset,
+        async handleBatch(events, tx) {
+          batches.push(events.map(({ position }) => position));
+          for (const { position } of events) await db.add(tx, position);
+          if (events.some(({ position }) => bad.includes(position))) throw new Error('no good');
+        },
+        batchSize: 10,
+        ...options,
+      });
     const start = (options: Partial<ReadModelOptions<Counted, Tx>> = {}) => {
       const abort = new AbortController();
       const running = define(options).run({ signal: abort.signal });
@@ -66,7 +82,7 @@ export function readModelSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): voi
       return stop;
     };
     await append(count);
-    return { client, warnings, db, append, define, start };
+    return { client, warnings, db, append, define, start, inBatches, batches };
   }
 
   it('applies old and new events once, stops quietly, and goes on where it stopped', async () => {
@@ -221,6 +237,63 @@ export function readModelSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): voi
     expect(await define().lag()).toEqual({ positions: 0, millis: 0, skipped: 5 });
     await define().rebuild();
     expect(await define().lag()).toMatchObject({ skipped: 0 });
+  });
+
+  it('gives whole batches to a handler, and ends them at a removal', async () => {
+    const { client, db, append, inBatches, batches } = await scene(13);
+    await client.eraseEvents('in', [1], { reason: 'asked' });
+    const last = await append(2);
+    const readModel = inBatches([], { handleRemoval: ({ toRevision }, tx) => db.add(tx, toRevision + 100) });
+    await readModel.run(ONCE);
+    expect(batches).toEqual([upTo(10), [10, 11, 12], [last - 1, last]]);
+    expect(await db.list()).toEqual([...upTo(13), 101, last - 1, last]);
+    const idle = { lagPositions: 0, lagMillis: 0, skipped: 0, stopped: 0 };
+    expect(await readModel.metrics()).toEqual({ ...idle, handled: 16, failures: 0, outages: 0 });
+  });
+
+  it('skips only the bad and the unreadable events of a batch', async () => {
+    const { client, warnings, db, append, inBatches, batches } = await scene(22);
+    await client.append('in', [{ type: 'counted', data: Buffer.from('{'), contentType: 'application/json' }]);
+    await append(3);
+    const readModel = inBatches([4, 13], { skip: ({ event }, tx) => db.add(tx, event.position + 100) });
+    await readModel.run(ONCE);
+    expect(await db.list()).toEqual(upTo(26).map((at) => ([4, 13, 22].includes(at) ? at + 100 : at)));
+    expect(batches.at(-1)?.length).toBeGreaterThan(1);
+    expect(warnings[0]).toMatch(/failed at a batch that ends at position 9, .* one by one: no good$/);
+    expect(await readModel.metrics()).toMatchObject({ skipped: 3, failures: 6, stopped: 0 });
+  });
+
+  it('names the event at which a batch fails, and counts the failure', async () => {
+    const { inBatches } = await scene(25);
+    const readModel = inBatches([14]);
+    await expect(readModel.run(ONCE)).rejects.toThrow('failed at event 14 of "in" (position 14): no good');
+    const metrics = await readModel.metrics();
+    expect(metrics).toMatchObject({ stopped: 1, failures: 2 });
+    expect(metrics.lagPositions).toBeGreaterThanOrEqual(11);
+  });
+
+  it('counts outages while the lag is unknown', async () => {
+    const { warnings, db, define } = await scene(1);
+    const database = {
+      ...db.open(),
+      checkpoint: () => Promise.reject(new Error('gone')),
+      isTransientError: () => true,
+    };
+    const readModel = define({ database });
+    const abort = new AbortController();
+    const running = readModel.run({ signal: abort.signal });
+    await eventually('an outage', async () => (await readModel.metrics()).outages > 0);
+    abort.abort();
+    await running;
+    expect(await readModel.metrics()).toMatchObject({ lagPositions: NaN, lagMillis: NaN, stopped: NaN, handled: 0 });
+    expect(warnings).toContain(`the lag of the read model "o'list" is unknown: gone`);
+    await expect(readModel.metrics({ signal: abort.signal })).rejects.toBe(abort.signal.reason);
+  });
+
+  it('takes only one of the two handlers', async () => {
+    const { define, inBatches } = await scene(1);
+    expect(() => inBatches([], { handle: (() => 0) as never })).toThrow(/options.handleBatch.*only one of them/);
+    expect(() => define({ handle: undefined as never })).toThrow('options.handle');
   });
 
   it('stops after too many skips in a row, also after a restart', async () => {

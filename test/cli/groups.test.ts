@@ -54,6 +54,16 @@ describe('graveyar groups', () => {
     expect((await graveyar('groups', 'show', 'later')).stdout).toContain('from time    2100-01-01T00:00:00');
   });
 
+  it('prints a long stream in order, and leaves what follows the limit to the next consumer', async () => {
+    await graveyar('groups', 'create', 'long', '--stream', 'long');
+    await run(['append', 'long'], '{"type":"counted"}\n'.repeat(501));
+    const { stdout } = await graveyar('consume', 'long', '--limit', '500', '--json');
+    const revisions = Array.from(stdout.matchAll(/"revision":(\d+)/g), ([, revision]) => Number(revision));
+    expect(revisions).toEqual(Array.from({ length: 500 }, (_, at) => at));
+    const next = await graveyar('consume', 'long', '--limit', '1', '--exec', 'echo $GRAVEYAR_ATTEMPT; cat');
+    expect(next.stdout).toMatch(/^1\n.*"revision":500/);
+  });
+
   it('creates, seeks and deletes a consumer group with due times', async () => {
     const create = (...flags: string[]) => graveyar('groups', 'create', 'terms', '--stream', 'terms', ...flags);
     const refusals = {

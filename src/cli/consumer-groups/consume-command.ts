@@ -3,6 +3,8 @@
  */
 import { hostname } from 'node:os';
 import type { Command } from 'commander';
+import { WINDOW_MIN } from '../../client/consumer-groups/worker.ts';
+import type { WorkerOptions } from '../../client/consumer-groups/worker.ts';
 import type { Delivery } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -23,6 +25,9 @@ interface ConsumeFlags extends ServerFlags {
   readonly name?: string;
   readonly json?: boolean;
 }
+
+/** Printing takes far less than a round trip, so many events must be on their way. */
+const PRINTING_WINDOW = 200;
 
 const HELP = `
 Each event is handled at least once, by one of the consumers. With --exec, the shell runs the command for each event:
@@ -77,6 +82,14 @@ async function consume(group: string, flags: ConsumeFlags, terminal: Terminal): 
   const onInterruption = ({ message }: Error): void => {
     warn(`${message}; trying again`);
   };
+  const options: WorkerOptions = {
+    concurrency,
+    name,
+    signal: enough.signal,
+    onError,
+    onInterruption,
+    [WINDOW_MIN]: exec === undefined ? Math.min(limit, PRINTING_WINDOW) : 0,
+  };
   await withClient(flags, terminal, async (client) => {
     const worker = client.consume(
       group,
@@ -87,7 +100,7 @@ async function consume(group: string, flags: ConsumeFlags, terminal: Terminal): 
         if (exec === undefined) await printer.print(event);
         else await runCommand(exec, execTimeout, delivery, terminal);
       },
-      { concurrency, name, signal: enough.signal, onError, onInterruption },
+      options,
     );
     onAbort(terminal.interrupted, () => enough.abort());
     await worker.finished;

@@ -65,7 +65,14 @@ export interface WorkerMetrics {
 /** Names an option of typed views: a check that must pass before the worker joins its group. */
 export const BEFORE_JOINING = Symbol('beforeJoining');
 
-type WorkerOptions = ConsumeOptions & { readonly [BEFORE_JOINING]?: (signal: AbortSignal) => Promise<void> };
+/** Names an option for a handler that takes no time: the least number of events to ask for. */
+export const WINDOW_MIN = Symbol('windowMin');
+
+/** The options of users, and those of our own callers. */
+export interface WorkerOptions extends ConsumeOptions {
+  readonly [BEFORE_JOINING]?: (signal: AbortSignal) => Promise<void>;
+  readonly [WINDOW_MIN]?: number;
+}
 
 const CONCURRENCY = 10;
 
@@ -121,7 +128,7 @@ export class Worker {
     // The next events arrive while the first ones are handled.
     const deliveries = new Deliveries(caller, group, {
       name,
-      window: 2 * concurrency,
+      window: Math.max(2 * concurrency, this.#options[WINDOW_MIN] ?? 0),
       ...(onInterruption !== undefined && { onInterruption }),
     });
     this.#deliveries = deliveries;

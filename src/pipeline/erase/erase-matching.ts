@@ -26,6 +26,7 @@ import { FieldCheck } from './field-check.ts';
 import type { NamedFields } from './field-check.ts';
 import { cursorAt, findTargets, firstCursor } from './find-targets.ts';
 import type { Found, Selection, Target } from './find-targets.ts';
+import { sharedListings } from './shared-listings.ts';
 
 export interface MatchingErasure extends Selection {
   readonly reason: string;
@@ -70,7 +71,8 @@ export async function eraseMatching(
 ): Promise<MatchingPage> {
   const { fields, condition, text, dryRun } = request;
   const check = fields && new FieldCheck(fields, condition && text, earlier?.next.check);
-  const context = { ...given, check, visibility };
+  const system = { ...given.system, listStreams: sharedListings(given.system) };
+  const context = { ...given, system, check, visibility };
   const targets: Target[] = [];
   try {
     const from = earlier ?? { next: { ...(await firstCursor(request, context)), check: check?.state }, position: null };

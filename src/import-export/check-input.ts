@@ -10,7 +10,7 @@ import { ScratchMap } from '../lib/scratch.ts';
 import { EventLineError } from './event-line.ts';
 import { EventTimes } from './event-times.ts';
 import type { FileMetadata } from './file-metadata.ts';
-import type { LineParser, ParsedEvent } from './input/line-parser.ts';
+import type { EventPlace, LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
 import { probe } from './probes.ts';
 import { failureAt } from './refusals.ts';
@@ -50,7 +50,7 @@ export class EventOrder {
   }
 
   /** Takes an event after `times` has. May return a warning, and throws EventLineError. */
-  take({ stream, revision = NaN }: ParsedEvent): string | null {
+  take({ stream, revision = NaN }: EventPlace): string | null {
     const { ignoreRevisions, keepTimes, originalTimes } = this.#options;
     const warning = ignoreRevisions || !Number.isSafeInteger(revision) ? null : this.revisions.take(stream, revision);
     const jump = keepTimes && !originalTimes ? this.times.describeJump() : null;
@@ -81,7 +81,8 @@ export async function checkInput(
   metadata: FileMetadata,
   options: CheckOptions,
 ): Promise<void> {
-  // Few files repeat events, so the ids are kept only after a first pass has met a suspect.
+  // Few files are out of order, so a first pass only skims the events. If it meets a suspect, the
+  // second parses them, and keeps their ids.
   for (const keepsIds of [false, true]) {
     using pass = new Pass(client, metadata, options, keepsIds);
     if (await pass.run(reread)) return;
@@ -103,7 +104,7 @@ class Pass {
     this.#ids = keepsIds ? new ScratchMap(this.#order.revisions.database, 'ids') : null;
   }
 
-  /** Returns false if it needs the ids of the earlier lines. */
+  /** Returns false if it has met a suspect, and keeps no ids. */
   async run(reread: Reread): Promise<boolean> {
     let isCsv = false;
     try {
@@ -111,7 +112,9 @@ class Pass {
         isCsv = batch.cells === 'text';
         if (isCsv && (this.#isDryRun || (parser.lacksRevisions && !this.#checksTimes))) break;
         for (const at of batch.lines.keys()) {
-          const suspect = this.#take(parser, batch, at);
+          const skimmed = this.#ids === null ? parser.skim(batch, at) : null;
+          if (skimmed !== null && this.#disorderOf(parser, skimmed) !== null) return false;
+          const suspect = skimmed === null ? this.#take(parser, batch, at) : null;
           if (suspect === null) continue;
           if (this.#ids === null && !suspect.line.isDerived) return false;
           if (!(await this.#order.isStored(suspect.line, suspect.error)))
@@ -137,11 +140,17 @@ class Pass {
     if (line === null || !('event' in line) || this.#isDryRun) return null;
     if (this.#ids?.get(line.event.id + line.stream) === true) return null;
     this.#ids?.set(line.event.id + line.stream, true);
+    const error = this.#disorderOf(parser, line);
+    return error && { line, error };
+  }
+
+  #disorderOf(parser: LineParser, line: EventPlace): OrderError | null {
+    if (this.#isDryRun) return null;
     try {
       if (this.#checksTimes) this.#order.times.next(parser.timeOf(line), parser.place(parser.number));
       this.#order.take(line);
     } catch (error) {
-      if (error instanceof OrderError) return { line, error };
+      if (error instanceof OrderError) return error;
       if (!(error instanceof EventLineError)) throw error;
     }
     return null;

@@ -24,10 +24,15 @@ export class LineIds {
   }
 
   next(stream: string, line: string): string {
+    return lineId(this.#source, this.count(stream), line);
+  }
+
+  /** Counts a line like {@link next}, and returns its place in the stream. */
+  count(stream: string): number {
     const counter = bucketOf(stream);
     const place = this.#counts[counter] ?? 0;
     this.#counts[counter] = place + 1;
-    return lineId(this.#source, place, line);
+    return place;
   }
 }
 

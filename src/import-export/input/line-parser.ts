@@ -4,7 +4,7 @@
  */
 import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { checkedMembers, parseObject } from '../../lib/text/raw-members.ts';
 import { shellQuoted } from '../../lib/text/shell-quoted.ts';
 import { EventLineError, ForeignLineError, parseEventLine } from '../event-line.ts';
 import type { EventLine } from '../event-line.ts';
@@ -29,6 +29,9 @@ export interface ParsedEvent extends EventLine {
   /** Whether the line is a row of a table. Its revision then says nothing about its links. */
   readonly isRow: boolean;
 }
+
+/** What decides whether an event is in order. */
+export type EventPlace = Pick<EventLine, 'stream' | 'revision' | 'createdAt'>;
 
 /** Concurrent writers leave times that go back by this much without a change of the clocks. */
 const JITTER_MICROS = 60_000_000;
@@ -140,8 +143,25 @@ export class LineParser {
     }
   }
 
+  /**
+   * Takes the next line in a third of the time of {@link take}, without checking its event. Returns
+   * null, and takes nothing, if the line may be something else than an event in our own format.
+   */
+  skim({ lines, unit, numbers, problems, cells }: LineBatch, at: number): EventPlace | null {
+    const raw = cells === undefined && problems?.has(at) !== true ? checkedMembers(lines[at] ?? '') : null;
+    const name = raw?.get('stream');
+    if (raw === null || name?.[0] !== '"' || !raw.has('type') || raw.has('streamMetadata')) return null;
+    this.#unit = unit ?? 'line';
+    this.number = numbers?.[at] ?? this.number + 1;
+    const stream = JSON.parse(name) as string;
+    if (!raw.has('id')) this.#ids.count(stream);
+    const time = raw.get('createdAt');
+    const createdAt = time?.[0] === '"' ? (JSON.parse(time) as string) : time;
+    return { stream, revision: Number(raw.get('revision')), createdAt };
+  }
+
   /** The time of the last line, in microseconds since the epoch. Throws EventLineError. */
-  timeOf({ createdAt: text = '' }: EventLine): number {
+  timeOf({ createdAt: text = '' }: EventPlace): number {
     const format = this.#timeFormat;
     const standard = (format && TIME_FORMATS[format](text.trim())) ?? text;
     const exact = parseEventTime(standard);

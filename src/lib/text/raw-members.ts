@@ -1,6 +1,6 @@
 /**
  * Extracts the members of a JSON object as raw text, so they can be stored unchanged. The text must
- * be valid JSON.
+ * be valid JSON, except for {@link checkedMembers}.
  */
 import { assert } from '../assert.ts';
 import { nameEnd, skipSpace, valueEnd } from './json-scanner.ts';
@@ -11,6 +11,24 @@ import { nameEnd, skipSpace, valueEnd } from './json-scanner.ts';
  */
 export function rawMembers(text: string): ReadonlyMap<string, string> {
   return new Map(rawChildren(text, Infinity).map(([name, value]) => [JSON.parse(name ?? '""') as string, value]));
+}
+
+/** Like {@link rawMembers}, but returns null unless the text is a JSON object. Scans it once. */
+export function checkedMembers(text: string): ReadonlyMap<string, string> | null {
+  const members = new Map<string, string>();
+  let at = skipSpace(text, 0);
+  if (text[at] !== '{') return null;
+  do {
+    at = skipSpace(text, at + 1);
+    if (text[at] === '}' && members.size === 0) break;
+    const start = nameEnd(text, at);
+    const end = start < 0 ? start : valueEnd(text, start);
+    if (end < 0) return null;
+    const name = text.slice(at + 1, text.lastIndexOf('"', start - 1));
+    members.set(name.includes('\\') ? (JSON.parse(`"${name}"`) as string) : name, text.slice(start, end));
+    at = skipSpace(text, end);
+  } while (text[at] === ',');
+  return text[at] === '}' && skipSpace(text, at + 1) === text.length ? members : null;
 }
 
 /**

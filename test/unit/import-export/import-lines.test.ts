@@ -3,6 +3,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EventLineError } from '../../../src/import-export/event-line.ts';
 import { lineId } from '../../../src/import-export/line-ids.ts';
+import { Columns } from '../../../src/import-export/input/columns.ts';
+import { LineParser } from '../../../src/import-export/input/line-parser.ts';
 import { readLines } from '../../../src/import-export/input/line-source.ts';
 import type { LineBatch } from '../../../src/import-export/input/line-source.ts';
 
@@ -60,4 +62,22 @@ describe('the id of a line', () => {
     expect(lineId('file', 0, '{}')).toBe('062c75af-8085-8a3a-93ef-0c1b4f4a3355');
     expect(new Set([lineId('a', 0, 'x'), lineId('a', 1, 'x'), lineId('b', 0, 'x'), lineId('a', 0, 'y')]).size).toBe(4);
   });
+});
+
+it('skims the place of an event, and then derives the ids that it would have after parsing it', () => {
+  const lines = [
+    '{"stream":"\\u0061","type":"t","revision":3,"createdAt":"2026-01-31T12:00:00Z","data":{"stream":"b"}}',
+    '{"stream":"a","type":"t","id":"3f2b8c1e-5a47-4d09-9c3e-71b0d6a4e852","createdAt":1769860800000000001}',
+    '{"stream":"a","streamMetadata":{}}',
+  ];
+  const batch = { lines, bytesRead: 0 };
+  const newParser = (): LineParser => new LineParser('file', { columns: new Columns({}) }, null);
+  const [skimming, parsing] = [newParser(), newParser()];
+  expect(lines.map((_, at) => skimming.skim(batch, at))).toEqual([
+    { stream: 'a', revision: 3, createdAt: '2026-01-31T12:00:00Z' },
+    { stream: 'a', revision: NaN, createdAt: '1769860800000000001' },
+    null,
+  ]);
+  expect(skimming.take(batch, 2)).toEqual(lines.map((_, at) => parsing.take(batch, at))[2]);
+  expect(skimming.number).toBe(3);
 });

@@ -39,6 +39,7 @@ export interface Accepted {
 export type Parameters = ReadonlyMap<string, Parameter>;
 
 const accepted = new WeakMap<ApiRoute, ReadonlyMap<string, Accepted>>();
+const inPaths = new WeakMap<ApiRoute, readonly string[]>();
 
 /** Returns the parameters of the route by name, with those of its path. */
 export function parametersOf(route: ApiRoute): ReadonlyMap<string, Accepted> {
@@ -62,7 +63,7 @@ export function readParameters(route: ApiRoute, inPath: readonly string[], query
     }
     add(name, decode(value.join('='), name));
   }
-  pathNames(route).forEach((name, at) => {
+  inPaths.getOrInsertComputed(route, pathNames).forEach((name, at) => {
     if (inPath[at] !== IN_QUERY || !given.has(name)) add(name, decode(inPath[at] ?? '', name));
   });
   for (const [name, value] of Object.entries(route.fixed)) add(name, value);

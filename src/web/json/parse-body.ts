@@ -20,7 +20,9 @@ const VALUES_MAX = 500_000;
 const DEPTH_MAX = 16;
 /** Editors on Windows write it, and RFC 8259 lets parsers ignore it. */
 const BYTE_ORDER_MARK = Buffer.from('\ufeff');
-const PAYLOAD = /(?:^|\.)events\[\d+\]\.(?:data|metadata)$/;
+const EVENT = /(?:^|\.)events\[\d+\]$/;
+/** Matches a short string of printable ASCII without escapes, which is its own value. */
+const PLAIN_STRING = /"[ !#-[\]-~]{0,256}"/y;
 
 /** Parses the object in `bytes`. An empty body gives an empty object. Throws INVALID_ARGUMENT. */
 export function parseBody(bytes: Buffer): InputObject {
@@ -47,12 +49,12 @@ class BodyParser {
     this.#at = BYTE_ORDER_MARK.equals(bytes.subarray(0, BYTE_ORDER_MARK.length)) ? BYTE_ORDER_MARK.length : 0;
   }
 
-  value(path: string, depth: number): RequestValue {
+  value(path: string, depth: number, isPayload = false): RequestValue {
     if (++this.#values > VALUES_MAX) throw tooMany('values', VALUES_MAX);
     if (depth > DEPTH_MAX) throw tooMany('levels', DEPTH_MAX);
-    if (PAYLOAD.test(path)) return this.#raw();
+    if (isPayload) return this.#raw();
     if (this.#takes('{')) return this.#object(path, depth);
-    if (!this.#takes('[')) return JSON.parse(this.#raw().toString()) as RequestValue;
+    if (!this.#takes('[')) return this.#plainString() ?? (JSON.parse(this.#raw().toString()) as RequestValue);
     const items: RequestValue[] = [];
     this.#each(']', () => items.push(this.value(`${path}[${items.length}]`, depth + 1)));
     return items;
@@ -66,16 +68,31 @@ class BodyParser {
   #object(path: string, depth: number): InputObject {
     if (++this.#objects > OBJECTS_MAX) throw tooMany('objects', OBJECTS_MAX);
     const members: InputObject = new Map();
+    const isEvent = EVENT.test(path);
     this.#each('}', () => {
-      const raw = this.#raw();
-      if (raw[0] !== 0x22 || !this.#takes(':')) throw this.#invalid(this.#at);
-      const name = JSON.parse(raw.toString()) as string;
+      const name = this.#name();
       // No field has a long name, and each value below would copy it.
       const inner = (path === '' ? '' : `${path}.`) + name.slice(0, 100);
       if (members.has(name)) throw invalidArgument(inner, 'is given twice');
-      members.set(name, this.value(inner, depth + 1));
+      members.set(name, this.value(inner, depth + 1, isEvent && (name === 'data' || name === 'metadata')));
     });
     return members;
+  }
+
+  #name(): string {
+    const name = this.#plainString() ?? this.#raw();
+    const isText = typeof name === 'string' || name[0] === 0x22;
+    if (!isText || !this.#takes(':')) throw this.#invalid(this.#at);
+    return typeof name === 'string' ? name : (JSON.parse(name.toString()) as string);
+  }
+
+  /** Most names and values are such strings. Decoding and parsing them would take far longer. */
+  #plainString(): string | null {
+    const start = skipSpace(this.#text, this.#at);
+    PLAIN_STRING.lastIndex = start;
+    if (!PLAIN_STRING.test(this.#text)) return null;
+    this.#at = PLAIN_STRING.lastIndex;
+    return this.#text.slice(start + 1, this.#at - 1);
   }
 
   #each(closing: string, read: () => unknown): void {

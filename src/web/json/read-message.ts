@@ -85,9 +85,15 @@ function readObject(type: DescMessage, input: RequestValue, path: string, notes:
   if (type.typeName === 'graveyar.v1.ParkedSelection' && isDeepStrictEqual(values['ids'], []))
     return { ...values, ...NO_PARKED_EVENTS };
   if (type.typeName !== 'graveyar.v1.Event') return values;
-  const form = names.get(givenAs.get('data') ?? '')?.suffix;
+  return withDefaults(values, names.get(givenAs.get('data') ?? '')?.suffix, notes);
+}
+
+/** Completes an event whose data has this form. */
+function withDefaults(values: Values, form: Named['suffix'] | undefined, notes: { madeIds: boolean }): Values {
   notes.madeIds ||= values['id'] === undefined;
-  return { id: randomUUID(), contentType: form === undefined ? '' : PAYLOAD_FORMS[form], ...values };
+  values['id'] ??= randomUUID();
+  values['contentType'] ??= form === undefined ? '' : PAYLOAD_FORMS[form];
+  return values;
 }
 
 function checkNullable({ parent, name }: DescField, path: string): void {

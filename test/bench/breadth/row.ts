@@ -19,8 +19,8 @@ export interface Job {
 export interface Row {
   readonly name: string;
   readonly unit: 'event' | 'call' | 'stream';
-  /** Rows share a server of their kind. Removals have their own, because they leave work behind. */
-  readonly store: 'written' | 'filled' | 'removing';
+  /** The rows share a filled store. An empty one is new, because writes leave work behind. */
+  readonly store: 'empty' | 'filled';
   /** Does what is not measured. Returns the number of units, and the work that is measured. */
   readonly prepare: (job: Job) => Work | Promise<Work>;
 }

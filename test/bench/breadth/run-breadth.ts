@@ -134,7 +134,7 @@ const webhookHost = `localhost:${(receiver.address() as AddressInfo).port}`;
 try {
   const chosen = rows.filter(({ name }) => only.test(name));
   if (chosen.length === 0) throw new Error(`--only matches none of: ${rows.map(({ name }) => name).join('; ')}`);
-  for (const [store, group] of Map.groupBy(chosen, (row) => row.store)) {
+  for (const [store, group] of Map.groupBy(chosen, (row, at) => (row.store === 'filled' ? 'filled' : at))) {
     const subjects = await Promise.all(
       roots.map((root, side) => Subject.start(root, join(scratch, `${store}-${side}`), webhookHost)),
     );

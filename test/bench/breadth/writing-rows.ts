@@ -28,7 +28,7 @@ const APPENDS: Readonly<Record<string, Append>> = {
 };
 
 function written(name: string, unit: Row['unit'], prepare: Row['prepare']): Row {
-  return { name, unit, store: 'written', prepare };
+  return { name, unit, store: 'empty', prepare };
 }
 
 function appendRows(via: string, append: Append): Row[] {
@@ -91,7 +91,7 @@ function removalRow(name: string, remove: (subject: Subject, id: string, count: 
     await calls(count, (i) => subject.sdk.append(`${id}-${i}`, content));
     return [count, () => remove(subject, id, count)];
   };
-  return { name, unit: 'stream', store: 'removing', prepare };
+  return { name, unit: 'stream', store: 'empty', prepare };
 }
 
 const reason = 'asked';

@@ -44,7 +44,10 @@ export class Subject {
     this.directory = directory;
     this.library = library;
     this.#main = main;
-    this.sdk = new library.GraveyarClient(server.address, { deadlineMillis: DEADLINE_MILLIS, onWarning: () => {} });
+    this.sdk = new library.GraveyarClient(server.address, {
+      deadlineMillis: DEADLINE_MILLIS,
+      onWarning: () => undefined,
+    });
     this.theirs = KurrentDBClient.connectionString`kurrentdb://${server.address}?tls=false&defaultDeadline=${DEADLINE_MILLIS}`;
   }
 

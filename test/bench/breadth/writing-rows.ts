@@ -94,7 +94,7 @@ function removalRow(name: string, remove: (subject: Subject, id: string, count: 
   return { name, unit: 'stream', store: 'empty', prepare };
 }
 
-const reason = 'asked';
+const REASON = 'asked';
 
 export const WRITING_ROWS: readonly Row[] = [
   ...Object.entries(APPENDS).flatMap(([via, append]) => appendRows(via, append)),
@@ -118,11 +118,11 @@ export const WRITING_ROWS: readonly Row[] = [
   removalRow('delete, KurrentDB', ({ theirs }, id, count) => calls(count, (i) => theirs.deleteStream(`${id}-${i}`))),
   removalRow('erase each stream, SDK', async ({ sdk }, id, count) => {
     let last = 0;
-    await calls(count, async (i) => (last = Math.max(await sdk.eraseStream(`${id}-${i}`, { reason }), last)));
+    await calls(count, async (i) => (last = Math.max(await sdk.eraseStream(`${id}-${i}`, { reason: REASON }), last)));
     await sdk.untilErased(last);
   }),
   removalRow('erase by prefix, SDK', ({ sdk }, id) =>
-    sdk.eraseMatching({ streamPrefix: `${id}-` }, { reason, wait: true }),
+    sdk.eraseMatching({ streamPrefix: `${id}-` }, { reason: REASON, wait: true }),
   ),
-  removalRow('erase by tag, SDK', ({ sdk }, id) => sdk.eraseMatching({ tag: id }, { reason, wait: true })),
+  removalRow('erase by tag, SDK', ({ sdk }, id) => sdk.eraseMatching({ tag: id }, { reason: REASON, wait: true })),
 ];

@@ -57,8 +57,8 @@ interface SharedOptions<Tx> {
   readonly expiryCheckMillis?: number;
   /**
    * Skips events that are unreadable, or at which the handler fails twice. It runs in their place
-   * to record them, and may throw to stop instead. Without this function, the read model stops at such
-   * an event.
+   * to record them, and may throw to stop instead. Without this function, the read model stops at
+   * such an event.
    */
   readonly skip?: (failure: { readonly event: RecordedEvent; readonly error: Error }, tx: NoInfer<Tx>) => unknown;
   /** After this many skips in a row, the next bad event stops the read model. Default: no limit. */

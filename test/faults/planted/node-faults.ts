@@ -165,7 +165,7 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'retry-applied-twice',
     mistake: 'a retried append is appended again',
-    find: '  if (stream === undefined) return null;\n  let firstRevision',
+    find: '  if (stream === undefined || stream.lacksAllIds === true) return null;\n  let firstRevision',
     replace: "  if (stream === undefined || part.expectedVersion.kind === 'any') return null;\n  let firstRevision",
     caughtBy: whole(20),
   },

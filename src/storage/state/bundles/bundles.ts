@@ -47,12 +47,12 @@ export interface BundleParts extends BundleOptions {
 export const BUNDLE_FILES_MAX = 16;
 const FILE_PART = 1 / 8;
 /** Reads spend at most this share of the time on new bundles, and can save up this much of it. */
-const TIME_PART = 0.04;
-const SAVED_MILLIS_MAX = 50;
+const TIME_PART = 0.02;
+const SAVED_MILLIS_MAX = 10;
 /**
  * Where new bundles only push others out, reads get less time. Otherwise they would write for ever.
  */
-const TIME_PART_WHEN_FULL = 0.01;
+const TIME_PART_WHEN_FULL = 0.005;
 /**
  * A bundle is written again when it can grow by this share. That bounds the bytes for each event.
  */

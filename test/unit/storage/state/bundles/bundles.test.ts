@@ -113,7 +113,7 @@ describe('a read', () => {
       node.clock.advance(100);
     });
     for (const name of ['a', 'b']) await read(node, name);
-    node.clock.advance(1_000);
+    node.clock.advance(4_500);
     await read(node, 'c');
     expect((await node.stored()).map((records) => records[0]?.streamId)).toEqual(['a', 'c']);
   });

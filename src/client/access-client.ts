@@ -188,7 +188,12 @@ export class AccessClient {
     const [call, seen] = versioned(name, options);
     const request = { name: checkText(name, 'name'), grants: checkList(grants, 'grants', grantMessage) };
     if (seen === null) await this.#caller.call(AccessService.setRole, request, call);
-    else await this.#caller.call(AccessService.changeRole, { ...request, ...seen }, call);
+    else
+      await this.#caller.call(
+        AccessService.changeRole,
+        { ...request, ...seen, withoutGrants: grants.length === 0 },
+        call,
+      );
   }
 
   /** Removes a role. Its holders lose what it grants. */

@@ -40,7 +40,11 @@ async function useStreams(api: ApiClient): Promise<void> {
 }
 
 async function useAccounts(api: ApiClient): Promise<void> {
-  await api.ok('PATCH /roles/orders', { expectedVersion: 'none' });
+  expect(await api.failure('PATCH /roles/orders', { expectedVersion: 'none' })).toMatch(/^400 .*grants: are missing/);
+  await api.ok('PATCH /roles/orders', { expectedVersion: 'none', withoutGrants: true });
+  expect(await api.failure('PATCH /users/ann', { expectedVersion: 'none', disabled: true })).toMatch(
+    /^400 .*is "none"/,
+  );
   await api.ok('PATCH /users/ann', { expectedVersion: 'none' });
   expect(await api.failure('PATCH /users/ann', { expectedVersion: 'none' })).toMatch(/^409 WRONG_EXPECTED_VERSION/);
   expect(await api.failure('PATCH /users/ann', { expectedVersion: 'none', remove: true, roles: [] })).toMatch(

@@ -221,3 +221,45 @@ it('resets a projection once when the answer is lost', async () => {
   await visitor().page.getByText('It was reset already').waitFor();
   expect(await resetPosition()).toBe(reset);
 });
+
+it.each([
+  ['group', () => client.groups.create('twice', { stream: 'twice' }), () => client.groups.get('twice')],
+  [
+    'projection',
+    () => client.serverProjections.create('twice', 'fromStream("twice").when({ $any() {} })'),
+    () => client.serverProjections.get('twice'),
+  ],
+])('does not delete the successor of a %s when the deletion is repeated', async (view, create, get) => {
+  await create();
+  await visitor().open(view, { name: 'twice' });
+  await visitor().press('Delete');
+  await visitor().front.getByRole('button', { name: 'Cancel' }).waitFor();
+  await (view === 'group' ? client.groups.delete('twice') : client.serverProjections.delete('twice'));
+  await create();
+  await visitor().press('Delete');
+  await visitor().sees(OUTDATED);
+  expect(await get()).toMatchObject({ name: 'twice' });
+});
+
+it('truncates only events that it has shown', async () => {
+  await client.append('short', [{ type: 'a' }, { type: 'b' }]);
+  await visitor().open('stream', { name: 'short' });
+  await visitor().press('Retention');
+  await client.append('short', [{ type: 'unseen' }]);
+  await visitor().fill({ 'Remove the events below revision': '3' });
+  await visitor().press('Set retention');
+  await visitor().sees('must be at most 2');
+  await visitor().fill({ 'Remove the events below revision': '2' });
+  await visitor().press('Set retention');
+  await expect.poll(() => client.readStream('short').toArray()).toMatchObject([{ type: 'unseen' }]);
+});
+
+it('does not remove a role that has gained a holder', async () => {
+  await access.setRole('spare', [], { expectedVersion: 'none' });
+  await visitor().open('roles');
+  await visitor().press('Remove', visitor().row('spare'));
+  await access.setUser('holder', { roles: ['spare'] });
+  await visitor().press('Remove');
+  await visitor().sees(OUTDATED);
+  expect(await access.roles()).toContainEqual(expect.objectContaining({ name: 'spare' }));
+});

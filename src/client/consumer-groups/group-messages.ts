@@ -164,7 +164,7 @@ export function relationOf(existing: GroupSource, wanted: SourceInput): FilterRe
 
 /** Decodes a consumer group. */
 export function groupOf(message: GroupMessage): ConsumerGroup {
-  const { source, settings, settledUntil, consumers, stall, webhook, fromTime, nextDueTime, ...rest } = message;
+  const { source, settings, settledUntil, consumers, stall, webhook, fromTime, nextDueTime, id: _, ...rest } = message;
   const { kind } = source ?? {};
   const { filter, includeSystem = false } = kind?.$case === 'all' ? kind.all : {};
   const all = { includeSystem, ...(filter === undefined ? {} : { filter: knownFilter(filter) }) };

@@ -141,6 +141,8 @@ function versioned(accounts: Accounts, method: Define): Some<'changeUser' | 'cha
         const { name, password, roles: names, disabled } = request;
         const seen = seenIn('user', request, (password ?? names ?? disabled) !== undefined);
         if (seen.next === null) return accounts.removeUser(name, userOf(call), signal, seen);
+        if (seen.expected === NO_VERSION && disabled !== undefined && (password ?? names) === undefined)
+          throw invalidArgument('expected_version', 'is "none"', 'the version of the user to disable or enable');
         const change = { name, password, roles: names?.names, disabled, rolesMustExist: true };
         return accounts.setUser(change, userOf(call), signal, seen);
       },
@@ -150,6 +152,10 @@ function versioned(accounts: Accounts, method: Define): Some<'changeUser' | 'cha
       run: (request, signal, call) => {
         const seen = seenIn('role', request, request.grants.length > 0);
         if (seen.next === null) return accounts.removeRole(request.name, userOf(call), signal, seen);
+        if ((request.withoutGrants === true) === request.grants.length > 0) {
+          const problem = request.grants.length > 0 ? 'are set together with without_grants' : 'are missing';
+          throw invalidArgument('grants', problem, 'all grants of the role, or without_grants');
+        }
         return accounts.setRole(request, userOf(call), signal, seen);
       },
     }),

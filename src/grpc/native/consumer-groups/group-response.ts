@@ -32,6 +32,7 @@ function groupMessage({ definition, consumers, settledUntil, stall, ...counts }:
   return {
     ...counts,
     name: definition.name,
+    id: definition.id,
     source: sourceMessage(definition.source),
     sourceWarning: sourceWarning(definition.source),
     settings: settingsMessage(settingsInEffect(definition)),

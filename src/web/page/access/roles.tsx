@@ -4,9 +4,10 @@
 import type { VNode } from 'preact';
 import { parseGrant, printGrant } from '../../../security/grant-text.ts';
 import { ACTIONS } from '../../../security/role.ts';
-import type { RoleJson } from '../core/shapes.ts';
+import { get } from '../core/api.ts';
+import type { RoleJson, UserJson } from '../core/shapes.ts';
 import { CommandButton } from '../parts/copy.tsx';
-import { Action } from '../parts/dialog.tsx';
+import { Action, OUTDATED } from '../parts/dialog.tsx';
 import { Field } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
@@ -14,6 +15,16 @@ import { Await } from '../parts/states.tsx';
 import { Table } from '../parts/table.tsx';
 import { Badge, Text } from '../parts/text.tsx';
 import { changeSeen, Chips, NotEnforced, Remove, useAccess } from './access-parts.tsx';
+
+function holdersOf(role: RoleJson, users: readonly UserJson[]): string[] {
+  return users.flatMap((user) => (user.roles.includes(role.name) ? [user.name] : []));
+}
+
+async function remove(role: RoleJson, shown: readonly string[], id: string): Promise<void> {
+  const { users } = await get<{ users: UserJson[] }>('users', {});
+  if (holdersOf(role, users).some((name) => !shown.includes(name))) throw new Error(OUTDATED);
+  await changeSeen('roles', role, id, { remove: true });
+}
 
 /** Lists the roles with their grants. */
 export function Roles(): VNode {
@@ -27,18 +38,16 @@ export function Roles(): VNode {
       <NotEnforced />
       <Await on={loaded}>
         {({ roles, users }) => {
-          const holders = (role: RoleJson): string[] =>
-            users.flatMap((user) => (user.roles.includes(role.name) ? [user.name] : []));
           const actions = (role: RoleJson): VNode => (
             <div class="buttons">
               <EditRole role={role} />
               <Remove
                 verb="Remove"
                 what={`the role ${role.name}`}
-                run={(id) => changeSeen('roles', role, id, { remove: true })}
+                run={(id) => remove(role, holdersOf(role, users), id)}
               >
-                Its holders (<Text of={holders(role).join(', ') || 'no user at the moment'} />) lose these grants at
-                once: <Text of={grantLines(role).join('; ') || 'none'} />.
+                Its holders (<Text of={holdersOf(role, users).join(', ') || 'no user at the moment'} />) lose these
+                grants at once: <Text of={grantLines(role).join('; ') || 'none'} />.
               </Remove>
             </div>
           );
@@ -58,7 +67,7 @@ export function Roles(): VNode {
                       </div>
                     )),
                 ],
-                ['Users', (role) => <Chips names={holders(role)} />],
+                ['Users', (role) => <Chips names={holdersOf(role, users)} />],
                 ['Actions', (role) => (role.builtIn ? <Badge>built in</Badge> : actions(role)), 'actions'],
               ]}
             />
@@ -80,7 +89,7 @@ function EditRole({ role }: { role?: RoleJson }): VNode {
       if (typeof grant === 'string') throw new Error(grant);
       return grant;
     });
-    await changeSeen('roles', seen, id, { grants });
+    await changeSeen('roles', seen, id, { grants, withoutGrants: grants.length === 0 });
     return `Saved the role ${seen.name}`;
   };
   const hint = `One on each line. Actions: ${ACTIONS.join(', ')}. The actions users and cluster-admin are as powerful as the role admin.`;

@@ -142,6 +142,7 @@ export interface FilterJson {
 }
 
 export interface Group {
+  readonly id?: string;
   readonly name: string;
   readonly source: {
     readonly streamId?: string;
@@ -176,6 +177,7 @@ export interface WebhookJson {
   readonly refusals: readonly number[];
   readonly owner: string;
   readonly overlapMillis: number;
+  readonly version: string;
   readonly hasAccepted?: boolean;
   readonly acceptedRequests?: number;
   readonly lastAcceptedAt?: string;

@@ -82,15 +82,24 @@ export function NewGroup(): VNode {
   );
 }
 
+/**
+ * Rejects if the name belongs to another consumer group by now, or if that is not as it was shown.
+ */
+export async function lookAgain({ name, id }: Group, isAsShown: (now: Group) => boolean = () => true): Promise<void> {
+  const now = await get<{ group: Group }>('groups/-', { name }).catch(unless('GROUP_NOT_FOUND'));
+  if (now !== null && (now.group.id !== id || !isAsShown(now.group))) throw new Error(OUTDATED);
+}
+
 /** The actions that change and delete a consumer group. */
-export function GroupActions({ group: { name, settings, parked } }: { group: Group }): VNode {
+export function GroupActions({ group }: { group: Group }): VNode {
+  const { name, settings, parked } = group;
   const change = async (values: Values): Promise<string> => {
+    await lookAgain(group);
     await send('PATCH', 'groups/-', { name }, { settings: changedSettings(values, settings) });
     return `Saved the consumer group ${name}`;
   };
   const remove = async (): Promise<string> => {
-    const now = await get<{ group: Group }>('groups/-', { name }).catch(unless('GROUP_NOT_FOUND'));
-    if (now !== null && now.group.parked > parked) throw new Error(OUTDATED);
+    await lookAgain(group, (now) => now.parked <= parked);
     const { startFlags } = await send<{ startFlags?: string }>('DELETE', 'groups/-', { name });
     go(link('groups'), 'replace');
     return `Deleted the consumer group ${name}${startFlags === undefined ? '' : `. ${continuationText(startFlags)}`}`;

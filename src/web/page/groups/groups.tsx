@@ -13,7 +13,7 @@ import { isBehind, isUnattended } from '../overview/problems.ts';
 import { CommandButton, CommandLine } from '../parts/copy.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Await, Empty } from '../parts/states.tsx';
-import { Pager, Table } from '../parts/table.tsx';
+import { PagerBelow, Table } from '../parts/table.tsx';
 import { Badge, Text } from '../parts/text.tsx';
 import { NewGroup } from './group-form.tsx';
 
@@ -75,7 +75,9 @@ export function Groups({ params }: PageRoute): VNode {
                 ]}
               />
             )}
-            <Pager
+            <PagerBelow
+              rows={groups.length}
+              isOnly
               to={{
                 First: after !== null && here({ after: null }),
                 Next: more && here({ after: groups.at(-1)?.name }),

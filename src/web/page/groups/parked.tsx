@@ -17,7 +17,7 @@ import { Action } from '../parts/dialog.tsx';
 import { Check, Field, Form } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
 import { Await, Empty } from '../parts/states.tsx';
-import { Pager, Table } from '../parts/table.tsx';
+import { PagerBelow, Table } from '../parts/table.tsx';
 import { Text, Time } from '../parts/text.tsx';
 
 /**
@@ -102,7 +102,9 @@ export function ParkedEvents({ group, params }: { group: Group; params: URLSearc
               ]}
             />
           ),
-          <Pager
+          <PagerBelow
+            rows={events.length}
+            isOnly
             to={{ First: after !== null && here({ after: null }), Next: more && here({ after: events.at(-1)?.id }) }}
           />,
         ]}

@@ -8,17 +8,18 @@ import type { SeekOutcome } from '../../../domain/consumer-group.ts';
 import { send } from '../core/api.ts';
 import { refresh } from '../core/refresh.ts';
 import type { Group } from '../core/shapes.ts';
-import { Action } from '../parts/dialog.tsx';
+import { Action, OUTDATED } from '../parts/dialog.tsx';
 import { Form } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
 import { Notice } from '../parts/states.tsx';
 import { Text } from '../parts/text.tsx';
-import { StartFields, startOf } from './group-form.tsx';
+import { lookAgain, StartFields, startOf } from './group-form.tsx';
 
 const FIRST = { start: true };
 
 /** A seek first shows what it would do, and asks. */
-export function Steering({ group: { name, source, stopped } }: { group: Group }): VNode {
+export function Steering({ group }: { group: Group }): VNode {
+  const { name, source, stopped } = group;
   const [verb, done] = stopped === true ? ['Start', 'Started'] : ['Stop', 'Stopped'];
   const toggle = async (): Promise<string> => {
     await send('POST', `groups/-/${verb.toLowerCase()}`, { name }, {});
@@ -30,7 +31,7 @@ export function Steering({ group: { name, source, stopped } }: { group: Group })
     // The events that arrive from now on were not counted, so they are not skipped.
     const place = typeof plan.after === 'number' ? { after: plan.after } : FIRST;
     const counted = plan.dueFrom === undefined ? place : { fromTime: plan.dueFrom };
-    return <ConfirmSeek name={name} plan={plan} to={'end' in to ? counted : to} />;
+    return <ConfirmSeek group={group} plan={plan} to={'end' in to ? counted : to} />;
   };
   return (
     <>
@@ -48,7 +49,7 @@ export function Steering({ group: { name, source, stopped } }: { group: Group })
   );
 }
 
-function ConfirmSeek({ name, plan, to }: { name: string; plan: SeekOutcome; to: object }): VNode {
+function ConfirmSeek({ group, plan, to }: { group: Group; plan: SeekOutcome; to: object }): VNode {
   const [outcome, setOutcome] = useState<SeekOutcome | null>(null);
   if (outcome !== null) {
     return (
@@ -57,16 +58,16 @@ function ConfirmSeek({ name, plan, to }: { name: string; plan: SeekOutcome; to: 
       </Notice>
     );
   }
+  const submit = async (_: Values, id: string): Promise<void> => {
+    await lookAgain(group);
+    const now = await seek(group.name, { ...to, dryRun: true });
+    if (now.parkedAgain > plan.parkedAgain || now.skippedMax > plan.skippedMax) throw new Error(OUTDATED);
+    await seek(group.name, { ...to, id })
+      .then(setOutcome)
+      .finally(refresh);
+  };
   return (
-    <Form
-      danger
-      button="Seek"
-      submit={(_, id) =>
-        seek(name, { ...to, id })
-          .then(setOutcome)
-          .finally(refresh)
-      }
-    >
+    <Form danger button="Seek" submit={submit}>
       {plan.startWarning && <Notice tone="warning" title={plan.startWarning} />}
       <p>{seekEffects(plan)} The consumers connect again.</p>
     </Form>

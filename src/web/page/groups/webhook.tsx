@@ -18,6 +18,7 @@ import type { Values } from '../parts/form.tsx';
 import { Notice } from '../parts/states.tsx';
 import { Facts, Text, Time } from '../parts/text.tsx';
 import { requiredCount, requiredMillis } from './required-numbers.ts';
+import { lookAgain } from './group-form.tsx';
 
 const PATH = 'groups/-/webhook';
 
@@ -36,7 +37,11 @@ export function WebhookSection({ group }: { group: Group }): VNode | null {
     await send('PATCH', PATH, { name }, { webhook: change });
     return <ShownSecret secret={change.secret} />;
   };
-  const remove = (): Promise<string> => send('DELETE', PATH, { name }).then(() => 'Removed the webhook');
+  const remove = async (): Promise<string> => {
+    await lookAgain(group, (now) => now.webhook === undefined || now.webhook.version === webhook?.version);
+    await send('DELETE', PATH, { name });
+    return 'Removed the webhook';
+  };
   return (
     <>
       <div class="heading">

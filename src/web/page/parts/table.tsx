@@ -74,8 +74,15 @@ export function Pager({ to }: { to: Readonly<Record<string, string | false>> }):
   );
 }
 
-/** Repeats the links below a long list. The next page is read from its top. */
-export function PagerBelow({ rows, to }: { rows: number } & Parameters<typeof Pager>[0]): VNode | null {
+/**
+ * The links below a list, unless it is short and has them above. The next page is read from its
+ * top.
+ */
+export function PagerBelow({
+  rows,
+  to,
+  isOnly = false,
+}: { rows: number; isOnly?: boolean } & Parameters<typeof Pager>[0]): VNode | null {
   const toTop = ({ target }: MouseEvent): void => {
     if (!(target as Element).matches('[href]')) return;
     const list = document.querySelector<HTMLElement>('main .table');
@@ -83,7 +90,7 @@ export function PagerBelow({ rows, to }: { rows: number } & Parameters<typeof Pa
     list?.focus({ preventScroll: true });
     scrollTo({ top: 0 });
   };
-  return rows < LONG_ROWS ? null : (
+  return rows < LONG_ROWS && !isOnly ? null : (
     <div class="buttons" onClick={toTop}>
       <Pager to={to} />
     </div>

@@ -2,14 +2,14 @@
  * One server projection: its status and fault, the state of a partition, its script and its log.
  */
 import type { VNode } from 'preact';
-import { get, send } from '../core/api.ts';
+import { get, send, unless } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
 import type { PageRoute } from '../core/route.ts';
 import { useLoad } from '../core/use-load.ts';
 import { CommandButton } from '../parts/copy.tsx';
-import { Action } from '../parts/dialog.tsx';
+import { Action, OUTDATED } from '../parts/dialog.tsx';
 import { Check } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
@@ -101,14 +101,22 @@ function FaultActions({ name, position }: { name: string; position: number }): V
   );
 }
 
-function Actions({ name, status, fault, resetPosition }: Projection): VNode {
+function Actions({ name, status, fault, etag, resetPosition }: Projection): VNode {
   const change = changeOf(name);
+  const lookAgain = async (): Promise<Projection | undefined> => {
+    const now = await get<{ projection: Projection }>('projections/-', { name }).catch(unless('PROJECTION_NOT_FOUND'));
+    if (now !== null && now.projection.etag !== etag) throw new Error(OUTDATED);
+    return now?.projection;
+  };
   const reset = async (): Promise<string> => {
     // An attempt whose answer was lost may have finished, and a second reset would emit all again.
-    const { projection: now } = await get<{ projection: Projection }>('projections/-', { name });
-    return now.resetPosition === resetPosition ? change('reset', 'The reset has begun')() : 'It was reset already';
+    const now = await lookAgain();
+    return now === undefined || now.resetPosition === resetPosition
+      ? change('reset', 'The reset has begun')()
+      : 'It was reset already';
   };
   const remove = async (values: Values): Promise<string> => {
+    await lookAgain();
     await send('DELETE', 'projections/-', { name, eraseOutput: values('output') !== '' });
     go(link('projections'));
     return 'The deletion has begun';

@@ -27,7 +27,14 @@ export const ACL_LABELS = [
 /** The action for retention. It names the events that are lost while the user types. */
 export function EditRetention({ facts }: { facts: StreamFacts }): VNode {
   const { maxCount, maxAgeSeconds } = facts.stored?.metadata ?? {};
-  const run = (values: Values, id: string): Promise<string> => save(facts, id, limitsOf(values));
+  const run = (values: Values, id: string): Promise<string> => {
+    const limits = limitsOf(values);
+    // A higher revision would also remove events that arrive while the dialog is open.
+    const next = (facts.kept?.last ?? Infinity) + 1;
+    if ((limits.truncateBefore ?? 0) > next)
+      throw new Error(`the revision must be at most ${next}, which removes all events`);
+    return save(facts, id, limits);
+  };
   return (
     <Action label="Retention" button="Set retention" title={['Retention of ', <Text of={facts.name} />]} run={run}>
       {(values: Values) => (

@@ -239,6 +239,8 @@ export interface ChangeRoleRequest {
     | undefined;
   /** See SetRoleRequest. */
   grants: Grant[];
+  /** Must be set for a role without grants, so that a forgotten list takes nothing away. */
+  withoutGrants?: boolean | undefined;
 }
 
 /** Response of ChangeRole. */
@@ -1511,7 +1513,7 @@ export const SetRoleResponse: MessageFns<SetRoleResponse> = {
 };
 
 function createBaseChangeRoleRequest(): ChangeRoleRequest {
-  return { name: "", expectedVersion: "", id: "", remove: undefined, grants: [] };
+  return { name: "", expectedVersion: "", id: "", remove: undefined, grants: [], withoutGrants: undefined };
 }
 
 export const ChangeRoleRequest: MessageFns<ChangeRoleRequest> = {
@@ -1530,6 +1532,9 @@ export const ChangeRoleRequest: MessageFns<ChangeRoleRequest> = {
     }
     for (const v of message.grants) {
       Grant.encode(v!, writer.uint32(42).fork()).join();
+    }
+    if (message.withoutGrants !== undefined) {
+      writer.uint32(48).bool(message.withoutGrants);
     }
     return writer;
   },
@@ -1585,6 +1590,14 @@ export const ChangeRoleRequest: MessageFns<ChangeRoleRequest> = {
             }
 
             message.grants.push(Grant.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.withoutGrants = reader.bool();
             continue;
           }
         }

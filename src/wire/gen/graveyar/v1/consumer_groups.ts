@@ -549,7 +549,11 @@ export interface ConsumerGroup {
     | number
     | undefined;
   /** With due_at: the events that are not due yet, including those that were removed meanwhile. */
-  waitingEvents?: number | undefined;
+  waitingEvents?:
+    | number
+    | undefined;
+  /** Tells it from an earlier or later consumer group of the same name. */
+  id?: string | undefined;
 }
 
 /** Why a consumer group cannot go on. */
@@ -2783,6 +2787,7 @@ function createBaseConsumerGroup(): ConsumerGroup {
     stopped: undefined,
     replaying: undefined,
     waitingEvents: undefined,
+    id: undefined,
   };
 }
 
@@ -2856,6 +2861,9 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
     }
     if (message.waitingEvents !== undefined) {
       writer.uint32(184).uint64(message.waitingEvents);
+    }
+    if (message.id !== undefined) {
+      writer.uint32(194).string(message.id);
     }
     return writer;
   },
@@ -3055,6 +3063,14 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
             }
 
             message.waitingEvents = longToNumber(reader.uint64());
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.id = reader.string();
             continue;
           }
         }

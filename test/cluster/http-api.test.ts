@@ -43,7 +43,7 @@ async function useAccounts(api: ApiClient): Promise<void> {
   expect(await api.failure('PATCH /roles/orders', { expectedVersion: 'none' })).toMatch(/^400 .*grants: are missing/);
   await api.ok('PATCH /roles/orders', { expectedVersion: 'none', withoutGrants: true });
   expect(await api.failure('PATCH /users/ann', { expectedVersion: 'none', disabled: true })).toMatch(
-    /^400 .*is "none"/,
+    /^400 .*there is no user/,
   );
   await api.ok('PATCH /users/ann', { expectedVersion: 'none' });
   expect(await api.failure('PATCH /users/ann', { expectedVersion: 'none' })).toMatch(/^409 WRONG_EXPECTED_VERSION/);

@@ -141,9 +141,11 @@ function versioned(accounts: Accounts, method: Define): Some<'changeUser' | 'cha
         const { name, password, roles: names, disabled } = request;
         const seen = seenIn('user', request, (password ?? names ?? disabled) !== undefined);
         if (seen.next === null) return accounts.removeUser(name, userOf(call), signal, seen);
-        if (seen.expected === NO_VERSION && disabled !== undefined && (password ?? names) === undefined)
-          throw invalidArgument('expected_version', 'is "none"', 'the version of the user to disable or enable');
-        const change = { name, password, roles: names?.names, disabled, rolesMustExist: true };
+        const check = (known: object | null): void => {
+          if (known === null && disabled !== undefined && (password ?? names) === undefined)
+            throw invalidArgument('name', `there is no user "${name}"`);
+        };
+        const change = { name, password, roles: names?.names, disabled, rolesMustExist: true, check };
         return accounts.setUser(change, userOf(call), signal, seen);
       },
     }),

@@ -55,7 +55,7 @@ const OBJECTS: Record<string, [object, Methods]> = {
     },
   ],
   handler: [typed.commandHandler(decider), { ...each('load loadWithRevision forget', ['s']), handle: ['s', null] }],
-  model: [typed.readModel(model), { ...each('run lag', []), until: [0], rebuild: null }],
+  model: [typed.readModel(model), { ...each('run lag metrics', []), until: [0], rebuild: null }],
   session: [session, { append: ['s', EVENTS], ...each('ready close', null) }],
   groups: [
     closed.groups,

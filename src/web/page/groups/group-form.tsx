@@ -9,17 +9,18 @@ import { NEW_GROUP } from '../../../domain/parked-policy.ts';
 import type { GroupNumbers, GroupSettings } from '../../../domain/consumer-group.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { isView } from '../../../security/default-acl.ts';
-import { get, send, unless } from '../core/api.ts';
+import { send } from '../core/api.ts';
 import { parseList, parseTime } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
 import type { Group } from '../core/shapes.ts';
-import { Action, OUTDATED } from '../parts/dialog.tsx';
+import { Action } from '../parts/dialog.tsx';
 import { Check, Field, Select } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
 import { Notice } from '../parts/states.tsx';
 import { Text } from '../parts/text.tsx';
 import { requiredCount, requiredMillis } from './required-numbers.ts';
+import { lookAgain } from './look-again.ts';
 import { ShownSecret, WebhookFields, webhookOf } from './webhook.tsx';
 
 const SOURCES: Readonly<Record<string, string>> = {
@@ -80,14 +81,6 @@ export function NewGroup(): VNode {
       )}
     </Action>
   );
-}
-
-/**
- * Rejects if the name belongs to another consumer group by now, or if that is not as it was shown.
- */
-export async function lookAgain({ name, id }: Group, isAsShown: (now: Group) => boolean = () => true): Promise<void> {
-  const now = await get<{ group: Group }>('groups/-', { name }).catch(unless('GROUP_NOT_FOUND'));
-  if (now !== null && (now.group.id !== id || !isAsShown(now.group))) throw new Error(OUTDATED);
 }
 
 /** The actions that change and delete a consumer group. */

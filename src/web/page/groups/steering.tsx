@@ -13,7 +13,8 @@ import { Form } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
 import { Notice } from '../parts/states.tsx';
 import { Text } from '../parts/text.tsx';
-import { lookAgain, StartFields, startOf } from './group-form.tsx';
+import { StartFields, startOf } from './group-form.tsx';
+import { lookAgain } from './look-again.ts';
 
 const FIRST = { start: true };
 

@@ -18,7 +18,7 @@ import type { Values } from '../parts/form.tsx';
 import { Notice } from '../parts/states.tsx';
 import { Facts, Text, Time } from '../parts/text.tsx';
 import { requiredCount, requiredMillis } from './required-numbers.ts';
-import { lookAgain } from './group-form.tsx';
+import { lookAgain } from './look-again.ts';
 
 const PATH = 'groups/-/webhook';
 

@@ -202,10 +202,9 @@ it('leaves one token, which works, when its creation is repeated', async () => {
   await visitor().press('Create');
   await visitor().sees('Copy the token now');
   const secret = /graveyar-token-[\w-]{43}/.exec((await visitor().front.textContent()) ?? '')?.[0];
-  const me = await fetch(new URL('api/v1/me', visitor().page.url()), {
-    headers: { authorization: `Bearer ${secret}` },
-  });
-  expect([await me.json(), await own()]).toMatchObject([{ user: 'service' }, { length: 1 }]);
+  const headers = { authorization: `Bearer ${secret}` };
+  const me = await visitor().page.request.get(new URL('api/v1/me', visitor().page.url()).href, { headers });
+  expect([await me.json(), (await own()).length]).toMatchObject([{ user: 'service' }, 1]);
 });
 
 it('resets a projection once when the answer is lost', async () => {

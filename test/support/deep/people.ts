@@ -18,7 +18,7 @@ const FILLER_MEBIBYTES = 8;
 export const PROJECTION = 'notes';
 const SCRIPT = `fromCategory('projected').foreachStream().when({
   $init: () => ({ notes: [] }),
-  noted(state, event) { state.notes.push(event.data.note.replace('data', 'state')) },
+  noted(state, event) { state.notes.push(event.data.note?.replace('data', 'state')) },
 }).outputState()`;
 
 /**

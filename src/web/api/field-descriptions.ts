@@ -106,6 +106,7 @@ const BOUNDS: Readonly<Record<string, JsonSchema>> = {
   'DropIndexRequest.name': indexName,
   'EraseEventsRequest.ranges': { maxItems: limits.erasureRanges },
   'Event.contentType': text(0, limits.contentTypeBytes),
+  'CreateTokenRequest.requestId': { pattern: `^${UUID}$` },
   'Event.id': { pattern: `^${UUID}$` },
   'Event.tags': { maxItems: limits.tagsPerEvent, items: text(1, limits.tagBytes) },
   'Event.type': text(1, limits.eventTypeBytes),

@@ -69,6 +69,8 @@ const BODIES: Readonly<Record<string, object>> = {
   '/password': { currentPassword: ADMIN.password, newPassword: ADMIN.password },
   '/users/{name}': { password: 'long enough' },
   '/roles/{name}': { grants: [{ actions: ['read'], streams: 's' }] },
+  'PATCH /users/{name}': { expectedVersion: 'none', password: 'long enough' },
+  'PATCH /roles/{name}': { expectedVersion: 'none', grants: [{ actions: ['read'], streams: 's' }] },
   '/default-acl': { stream: '$all', document: '{}' },
   '/tokens': { user: 'admin', description: 'd', validMillis: 1 },
 };
@@ -136,7 +138,10 @@ it('requires and bounds the fields of each body as the server does', async () =>
       if (path === '/indexes') await client.indexes.drop('i');
       // An erasure of fields has its reason inside them.
       const lacksReason = path.endsWith('/erase-events') && change === 'reason missing';
-      const isValid = isAllowed && !lacksReason && ![...ALTERNATIVES, ...NEEDED_AT_TIMES].includes(change);
+      // A change of a role needs either its grants or `withoutGrants`.
+      const lacksGrants = verb === 'PATCH' && change === 'grants missing';
+      const isValid =
+        isAllowed && !lacksReason && !lacksGrants && ![...ALTERNATIVES, ...NEEDED_AT_TIMES].includes(change);
       if (!(isValid ? /^(200|404 STREAM|404 PROJECTION|409)/ : /^40[01]/).test(answer))
         disagreements.push(`${path}, ${change}: ${answer}`);
     }

@@ -273,6 +273,8 @@ describe('three members with login', () => {
   });
 
   it('recovers when the leader is killed, also on the page that it served', async () => {
+    // The consumer groups of the earlier tasks have no consumers, which is a problem too.
+    for (const { name } of await Array.fromAsync(site.client.groups.list())) await site.client.groups.delete(name);
     const leader = await site.cluster.leader();
     await visitor.page.context().close();
     visitor = await arriveAtFollower();

@@ -23,7 +23,8 @@ const EXPENDABLE_NAMES = [
   ...['identity.json.new', 'peers.json.new', 'configuration.json.new', 'clock.new', 'creating', 'incomplete'],
   ...['copy.json', 'fork.json', 'discarded/identity.json'],
 ];
-const EXPENDABLE = /^(discarded\/|log\/.*\.preparing$|state\/(\d+\.log|LOG.*|LOCK|IDENTITY|SESSION_ID|OPTIONS-\d+)$)/;
+const EXPENDABLE =
+  /^(bundles\/|discarded\/|log\/.*\.preparing$|state\/(\d+\.log|LOG.*|LOCK|IDENTITY|SESSION_ID|OPTIONS-\d+)$)/;
 const isExpendable = (name: string): boolean => EXPENDABLE_NAMES.includes(name) || EXPENDABLE.test(name);
 const isKnown = (name: string): boolean => isExpendable(name) || Object.values(NEEDED).some((kind) => kind.test(name));
 

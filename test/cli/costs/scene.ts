@@ -141,6 +141,8 @@ async function serverIn(directory: string): Promise<LocalServer> {
     peerPort: String(peerPort),
     electionTimeout: ELECTION_TIMEOUT,
     eventCacheSize: '64KiB',
+    // The pass of an idle member would be charged to whichever task runs then.
+    bundles: 'off',
     auditRetention: '1h',
     authentication: 'true',
     adminPasswordFile: join(directory, 'password'),

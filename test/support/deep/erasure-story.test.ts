@@ -11,6 +11,8 @@ describe.each(Object.entries(REMOVALS))('after the removal "%s"', (name, removal
     for (const revision of Object.values(REVISIONS)) await person.append(client, revision);
     await removal.run(client, person);
     const position = await way.run(client, person, name === 'tombstone');
-    expect(await client.readStream('$erasures').toArray()).toMatchObject([{ position }]);
+    // The erasure of a whole stream is followed by that of its metadata.
+    const erasures = await client.readStream('$erasures').toArray();
+    expect([erasures[0]?.json(), erasures.at(-1)]).toMatchObject([{ streamId: person.streamId }, { position }]);
   });
 });

@@ -23,9 +23,14 @@ export function versions(world: World): Feature {
         on: SOURCES,
         async run(_, stream) {
           const filter = { ...selecting('remarked'), stream };
+          const scan = async () => (await world.events(stream)).flatMap((event) => markersIn(textOf(event)));
+          const before = await scan();
           const found = await Array.fromAsync(view.readAll({ filter }), ({ data }) => markersIn(data?.text ?? ''));
-          const scanned = (await world.events(stream)).map((event) => markersIn(textOf(event)));
-          world.expectEqual('continued equals fresh', 'former names', found.flat(), scanned.flat());
+          const scanned = await scan();
+          // Events may expire between the reads.
+          const expired = new Set(before).difference(new Set(scanned));
+          const lasting = found.flat().filter((marker) => !expired.has(marker));
+          world.expectEqual('continued equals fresh', 'former names', lasting, scanned);
           return '';
         },
       },

@@ -3,11 +3,10 @@
  * page, and takes no gap for damage.
  */
 import type { StreamHead } from '../../domain/append.ts';
-import { keyAfter, readStreamIndexKey, streamIndexKey } from '../state/keys.ts';
-import { recordWith } from '../state/read/read-stream.ts';
+import { keyAfter, streamIndexKey } from '../state/keys.ts';
+import { firstPack, indexedRecord, recordWith } from '../state/read/read-stream.ts';
 import type { IndexedRecord } from '../state/read/read-stream.ts';
 import type { StateView } from '../state/state-view.ts';
-import { decodeLocation } from '../state/values.ts';
 
 const ENTRIES_AT_ONCE = 1024;
 /**
@@ -22,15 +21,20 @@ export const FOUND_PAGES_MAX = 65_536;
 /** Yields the records that begin at from <= revision < to, in chunks. */
 export async function* recordsFrom(
   view: StateView,
-  { streamNumber }: StreamHead,
+  head: StreamHead,
   from: number,
   to: number,
 ): AsyncGenerator<readonly IndexedRecord[]> {
   if (from >= to) return;
-  const lt = streamIndexKey(streamNumber, to);
-  for (let gte = streamIndexKey(streamNumber, from); ;) {
+  const first = from === 0 ? await firstPack(view, head) : [];
+  if (first.some(({ firstRevision, count }) => firstRevision + count >= to)) {
+    yield first.filter(({ firstRevision }) => firstRevision < to);
+    return;
+  }
+  const lt = streamIndexKey(head.streamNumber, to);
+  for (let gte = streamIndexKey(head.streamNumber, from); ;) {
     const entries = await view.keyValue.scan({ gte, lt }, { limit: ENTRIES_AT_ONCE });
-    yield entries.map(({ key, value }) => ({ ...readStreamIndexKey(key), ...decodeLocation(value) }));
+    yield entries.map(indexedRecord);
     const last = entries[ENTRIES_AT_ONCE - 1];
     if (last === undefined) return;
     gte = keyAfter(last.key);

@@ -20,6 +20,7 @@ import type { RecordLoader } from '../load/load-records.ts';
 import { decodeLocation } from '../values.ts';
 import type { RecordLocation } from '../values.ts';
 import { WINDOW_REVISIONS } from '../bundles/bundle.ts';
+import { unpack } from '../stream-runs/pack.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { currentItems, itemsAt, rechecked } from '../state-view.ts';
 import type { FoundStream, Revisions, StateView } from '../state-view.ts';
@@ -36,12 +37,27 @@ export interface IndexedRecord extends RecordLocation {
   readonly firstRevision: number;
 }
 
+export function indexedRecord({ key, value }: KeyValueEntry): IndexedRecord {
+  return { firstRevision: readStreamIndexKey(key).firstRevision, ...decodeLocation(value) };
+}
+
+/**
+ * Returns the records of the pack that begins at revision 0, if there is one. Most short streams
+ * have no other, and a get costs far less than a scan.
+ */
+export async function firstPack(view: StateView, { streamNumber }: StreamHead): Promise<IndexedRecord[]> {
+  const key = streamIndexKey(streamNumber, 0);
+  const [value = null] = await view.keyValue.getMany([key], 'packed');
+  return value === null ? [] : unpack({ key, value }).map(indexedRecord);
+}
+
 /** Returns the entry of the record that contains the revision, or null if the index has none. */
 export async function recordWith(view: StateView, head: StreamHead, revision: number): Promise<IndexedRecord | null> {
+  if (revision === 0) return (await firstPack(view, head))[0] ?? null;
   const range = revisions(head, earliestStart(revision), revision);
   const [entry] = await view.keyValue.scan(range, { limit: 1, reverse: true });
   if (entry === undefined) return null;
-  const record = { firstRevision: readStreamIndexKey(entry.key).firstRevision, ...decodeLocation(entry.value) };
+  const record = indexedRecord(entry);
   return revision < record.firstRevision + record.count ? record : null;
 }
 

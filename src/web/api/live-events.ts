@@ -89,7 +89,9 @@ export async function answerLive(served: ServedRequest, clock: Clock): Promise<v
 }
 
 function eventLines(event: DecodedEvent, served: ServedRequest): string {
-  const lines = writeMessage(EVENT, event, served).split('\n', LINES_MAX + 1);
+  const json = writeMessage(EVENT, event, served);
+  if (!json.includes('\n')) return json;
+  const lines = json.split('\n', LINES_MAX + 1);
   return lines.length > LINES_MAX
     ? writeMessage(EVENT, event, { ...served, payloads: 'text' })
     : lines.join('\ndata: ');

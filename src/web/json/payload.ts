@@ -37,28 +37,28 @@ export function readPayload(value: RequestValue, suffix: string, path: string): 
 }
 
 /**
- * Returns the members of a JSON object for the payload called `name`, or no members if the payload
- * is empty.
+ * Returns the members of a JSON object for the payload called `name`, each after a comma. An empty
+ * payload has none.
  */
-export function writePayload(name: string, whole: Uint8Array, contentType: string, options: PayloadOptions): string[] {
-  if (whole.length === 0) return [];
+export function writePayload(name: string, whole: Uint8Array, contentType: string, options: PayloadOptions): string {
+  if (whole.length === 0) return '';
   const { payloads, payloadBytesMax } = options;
   const bytes = Buffer.from(whole.buffer, whole.byteOffset, Math.min(whole.length, payloadBytesMax));
   const isCut = bytes.length < whole.length;
-  const length = isCut ? [`"${name}Bytes":${whole.length}`] : [];
+  const length = isCut ? `,"${name}Bytes":${whole.length}` : '';
   const text = payloads === 'base64' ? null : textOf(bytes, whole);
-  if (text === null) return [`"${name}Base64":"${bytes.toString('base64')}"`, ...length];
+  if (text === null) return `,"${name}Base64":"${bytes.toString('base64')}"${length}`;
   // Server-Sent Events cannot carry a carriage return.
   const mayBeJson = payloads === 'json' && !isCut && JSON_TYPE.test(contentType) && !text.includes('\r');
-  if (mayBeJson && valueEnd(text, 0) === text.length) return [`"${name}":${text}`];
-  return [`"${name}Text":${JSON.stringify(text)}`, ...length];
+  if (mayBeJson && valueEnd(text, 0) === text.length) return `,"${name}":${text}`;
+  return `,"${name}Text":${JSON.stringify(text)}${length}`;
 }
 
 /** Returns null if the bytes are not text. A character that continues in `whole` is left out. */
 function textOf(bytes: Buffer, whole: Uint8Array): string | null {
   let end = bytes.length;
   while (end > Math.max(0, bytes.length - 3) && (whole[end] ?? 0) >> 6 === 0b10) end--;
-  if (!isUtf8(bytes.subarray(0, end))) return null;
+  if (!isUtf8(end === bytes.length ? bytes : bytes.subarray(0, end))) return null;
   const text = bytes.toString('utf8', 0, end);
   return CONTROL.test(text) ? null : text;
 }

@@ -63,11 +63,15 @@ export function readTime(input: RequestValue, path: string): number {
   throw invalidArgument(path, 'is not a time', allowed);
 }
 
+/** Consecutive events mostly share their second, and a `Date` is slow to print. */
+let last = { second: NaN, text: '' };
+
 /**
  * Formats microseconds since the epoch as RFC 3339, always with six digits so that texts sort by
  * time.
  */
 export function writeTime(micros: number): string {
-  const millis = Math.floor(micros / 1000);
-  return `${new Date(millis).toISOString().slice(0, -1)}${String(micros - millis * 1000).padStart(3, '0')}Z`;
+  const second = Math.floor(micros / 1_000_000);
+  if (second !== last.second) last = { second, text: new Date(second * 1000).toISOString().slice(0, -'000Z'.length) };
+  return `${last.text}${String(micros - second * 1_000_000).padStart(6, '0')}Z`;
 }

@@ -316,10 +316,12 @@ describe('reclaiming', () => {
     for (let at = 0; at < 40; at += 2) await twins.play({ kind: 'erase', name: 'a', from: at, to: at });
     const { reclaimable } = twins.reclaimed;
     const pace = { begin: () => undefined, spend: () => Promise.resolve() } as unknown as Pace;
-    const scan = vi.spyOn(twins.reclaimedKeys, 'scan');
+    const [scan, getMany] = [vi.spyOn(twins.reclaimedKeys, 'scan'), vi.spyOn(twins.reclaimedKeys, 'getMany')];
     const wait = { clock: twins.clock, signal: SIGNAL };
     expect(await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait)).toMatchObject({ pages: 2 });
-    expect(scan).toHaveBeenCalledTimes(4);
+    // The first record is found without a scan.
+    expect(getMany.mock.calls.filter(([[key]]) => key?.[0] === keyKinds.streamIndex)).toHaveLength(2);
+    expect(scan).toHaveBeenCalledTimes(2);
   });
 
   it('erases a stream with more pages than it holds at once', async () => {

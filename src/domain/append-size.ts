@@ -1,7 +1,7 @@
 /**
  * The size of an append, for the limits of queues, group commits and append rates. Pure.
  */
-import type { Append, StreamAppend } from './append.ts';
+import type { AppendParts, StreamAppend } from './append.ts';
 import type { ProposedEvent } from './event.ts';
 
 /**
@@ -13,14 +13,14 @@ const EVENT_OVERHEAD = 256;
 export const TAG_OVERHEAD = 128;
 
 /** Number of events in all streams of the append. */
-export function countEvents(append: Append): number {
+export function countEvents(append: AppendParts): number {
   let events = 0;
   for (const part of append.streams) events += part.events.length;
   return events;
 }
 
 /** Returns the memory that the append takes on its way to the disk, for each of its copies. */
-export function appendMemory(append: Append): number {
+export function appendMemory(append: AppendParts): number {
   let bytes = appendBytes(append);
   for (const { streamId, events } of append.streams) {
     // A record repeats the stream id in each event.
@@ -31,7 +31,7 @@ export function appendMemory(append: Append): number {
 }
 
 /** Returns the data, metadata and text of the append, plus a fixed overhead for each event. */
-export function appendBytes(append: Append): number {
+export function appendBytes(append: AppendParts): number {
   let bytes = append.checks?.reduce((sum, { streamId }) => sum + streamId.length, 0) ?? 0;
   for (const part of append.streams) {
     bytes += part.streamId.length + erasedFieldsBytes(part);

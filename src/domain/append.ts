@@ -2,7 +2,6 @@
  * Appends, as requested and as decided. Pure data.
  */
 import type { ErasureRequest } from './removal/erasure.ts';
-import type { StoreError } from './errors.ts';
 import type { EventId, ProposedEvent } from './event.ts';
 import type { Query } from './query/query.ts';
 import type { Retention } from './removal/retention.ts';
@@ -60,8 +59,6 @@ interface ImportFields {
   readonly firstRevision?: number | undefined;
   /** The only event is a placeholder, which is removed at once. It needs `firstRevision`. */
   readonly leavesEmpty?: boolean;
-  /** Set if the caller may not delete. Returns the error for a jump that would remove events. */
-  readonly refuseRemoval?: () => StoreError;
 }
 
 /** The single event of a metadata stream (`$$<stream>`), which sets the stream's metadata. */
@@ -137,13 +134,6 @@ export interface Append {
   readonly condition: AppendCondition | null;
   /** Default: none. */
   readonly checks?: readonly StreamCheck[];
-  /**
-   * For imports: each part is an append of its own. The parts are decided in order until one is
-   * refused, and only the parts before it have a result.
-   */
-  readonly isSequence?: boolean;
-  /** For an append of a move: the caller, unless that is an administrator. */
-  readonly importer?: string;
   /** The feature level that all members must have, or the append fails with MEMBER_OUTDATED. */
   readonly level?: number | undefined;
   /**
@@ -152,6 +142,17 @@ export interface Append {
    */
   readonly store?: StoreIdentity | undefined;
 }
+
+/**
+ * What an import sends. Each part is an append of its own. The parts are decided in order until one
+ * is refused, and only the parts before it have a result.
+ */
+export interface Sequence extends Pick<Append, 'streams' | 'level' | 'store'> {
+  readonly condition?: never;
+}
+
+/** The streams that an append or a sequence touches. */
+export type AppendParts = Pick<Append, 'streams' | 'checks'>;
 
 /** The place of one stream's part of an append. Revisions and positions are inclusive. */
 export interface AppendResult {

@@ -4,7 +4,7 @@
 import { systemClock } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/flow/work-slices.ts';
-import type { AppendResult } from '../domain/append.ts';
+import type { AppendParts, AppendResult } from '../domain/append.ts';
 import type { RecordedEvent } from '../domain/event.ts';
 import type { ForkPoint } from '../domain/store-identity.ts';
 import type { StoreReads } from '../ports/store-reads.ts';
@@ -16,14 +16,16 @@ import { readForks } from './check-store-identity.ts';
 import type { Contact } from './contact.ts';
 import { alwaysInTouch } from './contact.ts';
 import type { EventPipeline } from './event-pipeline.ts';
+import { isOfMove, Move } from './import/move.ts';
 import { createReads } from './read/create-reads.ts';
 import type { ReadSettings, Reads } from './read/create-reads.ts';
 import { createSubscriptions } from './subscribe/create-subscriptions.ts';
 import type { SubscriptionOptions, Subscriptions } from './subscribe/create-subscriptions.ts';
-import { isOfMove, Move } from './system/move.ts';
 import { StreamAcls } from './system/stream-acls.ts';
 import { SystemStream } from './system/system-stream.ts';
 import type { FoldReports } from './system/system-stream.ts';
+
+type Results = Promise<readonly AppendResult[]>;
 
 export interface PipelineOptions extends Pick<FoldReports, 'logger' | 'onFatal'> {
   readonly clock?: Clock;
@@ -77,21 +79,17 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
   const slices = new WorkSlices(clock);
   const appends = new AppendPipeline(store, { clock, slices, ...options.append }, storeReads);
   const reads = createReads(storeReads, options.read, clock, contact, slices, appends.gaps);
-  const readsOfJobs = createReads(
-    jobReads,
-    { ...options.read, readsMax: JOB_READS_MAX },
-    clock,
-    contact,
-    slices,
-    appends.gaps,
-  );
+  const jobSettings = { ...options.read, readsMax: JOB_READS_MAX };
+  const readsOfJobs = createReads(jobReads, jobSettings, clock, contact, slices, appends.gaps);
   const subscriptions = createSubscriptions(storeReads, { ...options.subscribe, clock, contact, slices });
   let acls: StreamAcls | null = null;
   let forks: readonly ForkPoint[] | null = null;
   const follow: ComposedPipeline['follow'] = (streamId, fold, onProblem) =>
     new SystemStream(storeReads, streamId, fold, clock, { ...options, onProblem });
+  const appendSequence: EventPipeline['appendSequence'] = (sequence, signal, importer) =>
+    appends.append({ ...sequence, condition: null }, signal, { importer });
   let move: Move | null = null;
-  const followedMove = (): Move => (move ??= new Move({ appends, reads, follow, clock }));
+  const followedMove = (): Move => (move ??= new Move({ appendSequence, reads, follow, clock }));
   const pipelineOver = (own: Reads, subscribe: EventPipeline['subscribe']): ComposedPipeline => ({
     get forJobs() {
       return forJobs;
@@ -114,13 +112,14 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
       await followedMove().stream.settled();
       return (forks ??= found);
     },
-    awaitsImport: () => appends.awaitsImport(),
+    awaitsImport: () => appends.importWait.isAwaited(),
     appends,
     reads: own,
     subscriptions,
-    append: (append, signal) => {
-      const results = (isOfMove(append) ? followedMove() : appends).append(append, signal);
-      return append.streams.some(mayRemove) ? onceVisible(store, results, signal) : results;
+    append: (append, signal) => answered(store, append, appends.append(append, signal), signal),
+    appendSequence: (sequence, signal, importer) => {
+      const next = isOfMove(sequence) ? followedMove() : { appendSequence };
+      return answered(store, sequence, next.appendSequence(sequence, signal, importer), signal);
     },
     ...readMethods(own),
     subscribe,
@@ -144,26 +143,19 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
   return pipelineOver(reads, (target, signal) => subscriptions.subscribe(target, signal));
 }
 
-function readMethods(reads: Reads): Omit<Reads, 'catchUp' | 'active' | 'stop'> {
-  return {
-    readStream: (read, signal) => reads.readStream(read, signal),
-    readAll: (read, signal) => reads.readAll(read, signal),
-    loadStream: (read, signal) => reads.loadStream(read, signal),
-    loadAll: (read, signal) => reads.loadAll(read, signal),
-    listStreams: (query, signal) => reads.listStreams(query, signal),
-    metadata: (streamId, consistency, signal) => reads.metadata(streamId, consistency, signal),
-  };
+function readMethods({ readStream, readAll, loadStream, loadAll, listStreams, metadata }: Reads) {
+  return { readStream, readAll, loadStream, loadAll, listStreams, metadata };
 }
 
 /**
  * Appends are answered before they are applied. Until a removal is applied, consumer groups would
  * still deliver events that the caller was told are gone.
  */
-async function onceVisible(
-  store: Store,
-  appended: Promise<readonly AppendResult[]>,
-  signal: AbortSignal,
-): Promise<readonly AppendResult[]> {
+function answered(store: Store, { streams }: AppendParts, appended: Results, signal: AbortSignal): Results {
+  return streams.some(mayRemove) ? onceVisible(store, appended, signal) : appended;
+}
+
+async function onceVisible(store: Store, appended: Results, signal: AbortSignal): Results {
   const results = await appended;
   const end = Math.max(...results.map(({ lastPosition }) => lastPosition + 1));
   // The append is durable even if the wait fails.

@@ -2,7 +2,8 @@
  * The interface of the pipeline, which the API layer calls. Requests are well-formed, because the
  * API layer builds them with the validators of `src/domain`. The pipeline decides everything else.
  */
-import type { Append, AppendResult } from '../domain/append.ts';
+import type { Append, AppendResult, Sequence } from '../domain/append.ts';
+import type { StoreError } from '../domain/errors.ts';
 import type { MoveState } from '../domain/move/record.ts';
 import type { Filter } from '../domain/query/filter.ts';
 import type { SearchFindings } from '../domain/query/search-findings.ts';
@@ -196,6 +197,13 @@ export interface StreamPage {
   readonly next: string | null;
 }
 
+/** The caller of a sequence, unless that is an administrator. */
+export interface Importer {
+  readonly user: string;
+  /** Returns the error for a jump that would remove the stream's events, or null if it may. */
+  readonly refusalOfRemoval: (streamId: string) => StoreError | null;
+}
+
 /** The pipeline, as a caller uses it. */
 export type CallerPipeline = Omit<EventPipeline, 'stop' | 'forks' | 'awaitsImport' | 'move' | 'records'>;
 
@@ -226,6 +234,12 @@ export interface EventPipeline {
    * A change of metadata, a deletion and an erasure are also visible on this member by then.
    */
   append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]>;
+
+  /**
+   * Like {@link append} for each part, in the same queue. Returns the results of the parts before
+   * the first refusal, and rejects only if that is the first part.
+   */
+  appendSequence(sequence: Sequence, signal: AbortSignal, importer?: Importer): Promise<readonly AppendResult[]>;
 
   /**
    * Rejects with STREAM_NOT_FOUND when the stream has no events. A forwards read that begins after

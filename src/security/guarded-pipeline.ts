@@ -5,7 +5,7 @@
  * A caller without the right to a stream gets the same answer whether or not the stream exists. A
  * session must use one guarded pipeline for all its appends, which then keep their order.
  */
-import type { Append, AppendCondition, AppendResult, ImportAppend, StreamAppend } from '../domain/append.ts';
+import type { Append, AppendCondition, AppendParts, AppendResult, Sequence, StreamAppend } from '../domain/append.ts';
 import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
@@ -18,6 +18,7 @@ import type {
   AllRead,
   CallerPipeline,
   EventBatch,
+  Importer,
   Loaded,
   LoadedStream,
   ReadConsistency,
@@ -30,7 +31,7 @@ import type {
 } from '../pipeline/event-pipeline.ts';
 import type { Selection } from '../pipeline/erase/find-targets.ts';
 import { eventsIn } from '../pipeline/read/stream-reads.ts';
-import { isOfMove } from '../pipeline/system/move.ts';
+import { isOfMove } from '../pipeline/import/move.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
@@ -61,7 +62,7 @@ export interface GuardParts {
 /** The caller that a pipeline is guarded for. */
 export interface GuardedCaller {
   /** Counts an append. Throws OVERLOADED when the caller has reached a limit. */
-  readonly spend: (append: Append) => void;
+  readonly spend: (append: AppendParts) => void;
   /** When its credentials expire, in microseconds since the epoch. */
   readonly expiresAt: number;
   /** What it may do now. Throws NOT_SERVING when its credentials are no longer valid. */
@@ -92,31 +93,31 @@ export class GuardedPipeline implements CallerPipeline {
   }
 
   append(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
-    if (asked.isSequence === true && (asked.streams.some(mayJump) || isOfMove(asked)))
-      return this.#import(asked, signal);
     return asked.condition === null ? this.#append(asked, signal) : this.#appendIf(asked.condition, asked, signal);
   }
 
-  /**
-   * Guards an imported append. Only the leader's decision shows whether a part removes events, so
-   * the part carries the error to raise in that case.
-   */
-  async #import(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+  appendSequence(sequence: Sequence, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    const send = (importer?: Importer): Promise<readonly AppendResult[]> =>
+      this.#inTurn(sequence, signal, () => this.#parts.pipeline.appendSequence(sequence, signal, importer));
+    return sequence.streams.some(mayJump) || isOfMove(sequence) ? this.#importer(sequence, signal).then(send) : send();
+  }
+
+  /** Only the leader's decision shows whether a jump removes events, so it needs these rights. */
+  async #importer(sequence: Sequence, signal: AbortSignal): Promise<Importer | undefined> {
     if (this.identity !== null) await this.#parts.caughtUp(signal);
     const rights = this.#caller.rights();
-    if (isAdministrator(rights)) return this.#append(asked, signal);
-    if (isOfMove(asked) && !mayImport(rights)) throw this.#caller.refuse('append', 'the record of the move');
-    const guard = async (part: StreamAppend): Promise<StreamAppend> => {
-      if (!mayJump(part) || (await this.#may(NEEDS.delete, part.streamId))) return part;
-      const { streamId } = part;
-      const refuseRemoval = (): StoreError =>
-        this.#caller.refuse('delete', `stream ${JSON.stringify(streamId)}`, streamId);
-      return { ...part, refuseRemoval };
+    if (isAdministrator(rights)) return undefined;
+    if (isOfMove(sequence) && !mayImport(rights)) throw this.#caller.refuse('append', 'the record of the move');
+    const deletable = new Set<string>();
+    const check = async ({ streamId }: StreamAppend): Promise<void> => {
+      if (await this.#may(NEEDS.delete, streamId)) deletable.add(streamId);
     };
-    return this.#append(
-      { ...asked, importer: rights.user, streams: await Promise.all(asked.streams.map(guard)) },
-      signal,
-    );
+    await Promise.all(sequence.streams.filter(mayJump).map(check));
+    return {
+      user: rights.user,
+      refusalOfRemoval: (streamId) =>
+        deletable.has(streamId) ? null : this.#caller.refuse('delete', `stream ${JSON.stringify(streamId)}`, streamId),
+    };
   }
 
   /**
@@ -192,7 +193,12 @@ export class GuardedPipeline implements CallerPipeline {
     return Infinity;
   }
 
-  #append(request: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+  #append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    return this.#inTurn(append, signal, () => this.#parts.pipeline.append(append, signal));
+  }
+
+  /** Calls `send` once the request is allowed, and all earlier ones have been passed on. */
+  #inTurn<T>(request: AppendParts, signal: AbortSignal, send: () => Promise<T>): Promise<T> {
     const { pipeline } = this.#parts;
     let allowed: Promise<unknown> | null;
     try {
@@ -201,9 +207,9 @@ export class GuardedPipeline implements CallerPipeline {
     } catch (error) {
       return Promise.reject(error instanceof Error ? error : new Error(String(error)));
     }
-    if (allowed === null && this.#lastWaiting === null) return pipeline.append(request, signal);
+    if (allowed === null && this.#lastWaiting === null) return send();
     const turn = Promise.all([allowed, this.#lastWaiting]);
-    const result = turn.then(() => pipeline.append(request, signal));
+    const result = turn.then(send);
     // A refusal settles `turn` early, but later appends must still wait for the earlier ones.
     const passedOn = Promise.allSettled([turn, this.#lastWaiting]).then(() => {
       if (this.#lastWaiting === passedOn) this.#lastWaiting = null;
@@ -362,7 +368,7 @@ export class GuardedPipeline implements CallerPipeline {
   }
 
   /** Throws or rejects unless the caller may make the append. Null: it may. */
-  #checkAppend(append: Append): Promise<unknown> | null {
+  #checkAppend(append: AppendParts): Promise<unknown> | null {
     const rights = this.#caller.rights();
     this.#caller.spend(append);
     if (isAdministrator(rights)) return null;
@@ -392,8 +398,8 @@ export class GuardedPipeline implements CallerPipeline {
   }
 }
 
-function mayJump(part: StreamAppend): part is ImportAppend & { readonly firstRevision: number } {
-  return (part.firstRevision ?? 0) > 0;
+function mayJump({ firstRevision = 0 }: StreamAppend): boolean {
+  return firstRevision > 0;
 }
 
 function hiddenMatch({ afterPosition }: AppendCondition, streamId = ''): StoreError {

@@ -5,7 +5,7 @@
  * later appends wait until the average is within the limit again. Otherwise a large event could
  * never be appended.
  */
-import type { Append } from '../domain/append.ts';
+import type { AppendParts } from '../domain/append.ts';
 import { appendBytes } from '../domain/append-size.ts';
 import { StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
@@ -88,7 +88,7 @@ export class UserLimits {
   }
 
   /** Counts an append. Throws OVERLOADED, with the time to wait, if the user exceeds a rate. */
-  append(user: string, append: Append): void {
+  append(user: string, append: AppendParts): void {
     const { appendsPerSecond, appendBytesPerSecond } = this.#settings;
     if (appendsPerSecond === null && appendBytesPerSecond === null) return;
     const usage = this.#usageOf(user);

@@ -45,7 +45,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/grpc/kurrent/consumer-groups/view-answers.ts',
   'src/grpc/kurrent/read/subscription.ts',
   'src/pipeline/append/event-clock.ts',
-  'src/pipeline/system/move.ts',
+  'src/pipeline/import/move.ts',
   'src/storage/state/read/event-reads.ts',
   'src/storage/state/read/visible-appends.ts',
   'src/storage/cql/removal/work-clock.ts',

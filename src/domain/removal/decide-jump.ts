@@ -33,16 +33,17 @@ export function checkFirstRevision(part: StreamAppend, view: DecisionView): Stor
   const { streamId, firstRevision } = part;
   if (firstRevision === undefined) return null;
   const next = nextRevision(streamId, view);
-  if (firstRevision < next) {
-    return new StoreError(
-      'WRONG_EXPECTED_VERSION',
-      `stream "${streamId}" cannot take an event at revision ${firstRevision}, because it is at revision ${next - 1}`,
-      { streamId, expected: firstRevision === 0 ? 'no stream' : String(firstRevision - 1), actualRevision: next - 1 },
-    );
-  }
-  const removesEvents =
-    (firstRevision > next || part.leavesEmpty === true) && next > view.retention(streamId).removedBelow;
-  return removesEvents ? (part.refuseRemoval?.() ?? null) : null;
+  if (firstRevision >= next) return null;
+  return new StoreError(
+    'WRONG_EXPECTED_VERSION',
+    `stream "${streamId}" cannot take an event at revision ${firstRevision}, because it is at revision ${next - 1}`,
+    { streamId, expected: firstRevision === 0 ? 'no stream' : String(firstRevision - 1), actualRevision: next - 1 },
+  );
+}
+
+/** Returns whether the stream has events that a jump would remove. */
+export function jumpRemovesEvents(streamId: string, view: DecisionView): boolean {
+  return nextRevision(streamId, view) > view.retention(streamId).removedBelow;
 }
 
 /** Returns the metadata event that must precede the part, or null if the part is no jump. */

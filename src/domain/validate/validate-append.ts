@@ -5,10 +5,9 @@
 import type { Append, AppendCondition, BareAppend, ExpectedVersion, MetadataAppend, StreamAppend } from '../append.ts';
 import { subjectOfPart } from '../removal/decide-metadata.ts';
 import { validateMetadataSize } from '../removal/metadata-document.ts';
-import { isMoveStream, METADATA_EVENT_TYPE, subjectOf } from '../removal/stream-metadata.ts';
+import { METADATA_EVENT_TYPE, subjectOf } from '../removal/stream-metadata.ts';
 import type { ProposedEvent } from '../event.ts';
 import { erasedFieldsBytes } from '../append-size.ts';
-import { FIELD_ERASURE_LEVEL } from '../feature-level.ts';
 import { limits } from '../limits.ts';
 import { EVERY_EVENT, namesFields } from '../query/query.ts';
 import { refuseMistakenKeys } from './validate-keys.ts';
@@ -19,7 +18,6 @@ import {
   validateCount,
   validateEventId,
   validateInteger,
-  validateStreamId,
   validateText,
   validateUserStreamId,
 } from './validate-text.ts';
@@ -30,12 +28,10 @@ import {
  */
 export type CheckedEvents = ReadonlyMap<ProposedEvent, number>;
 
-const NONE_CHECKED: CheckedEvents = new Map();
+export const NONE_CHECKED: CheckedEvents = new Map();
 
-/** The place of a part in its request, and running totals. `prefix` is empty or ends with a dot. */
-interface PartContext {
-  readonly prefix: string;
-  readonly isSequence?: boolean;
+/** What the parts of a request have so far. */
+interface Totals {
   events: number;
   bytes: number;
 }
@@ -48,7 +44,7 @@ interface PartContext {
  * session.
  */
 export function validateStreamAppend(append: StreamAppend, prefix = '', checked = NONE_CHECKED): StreamAppend {
-  return validatePart(append, { prefix, events: 0, bytes: 0 }, checked);
+  return validatePart(append, prefix, { events: 0, bytes: 0 }, checked);
 }
 
 /**
@@ -76,39 +72,28 @@ export function validateMetadataAppend(part: BareAppend): MetadataAppend {
  * `condition.query.items[0].types[2]`.
  */
 export function validateTransaction(append: Append, checked = NONE_CHECKED): Append {
-  const { isSequence = false } = append;
-  if (isSequence) validateSequence(append);
-  else validateCount(append.streams.length, 1, limits.streamsPerTransaction, 'streams', () => 'appends');
+  validateCount(append.streams.length, 1, limits.streamsPerTransaction, 'streams', () => 'appends');
   const streamIds = new Set<string>();
-  let events = 0;
-  let bytes = 0;
+  const totals = { events: 0, bytes: 0 };
   const streams = append.streams.map((part, index) => {
     const subject = subjectOfPart(part);
-    if (!isSequence && streamIds.has(subject)) {
+    if (streamIds.has(subject)) {
       const place = part.change === undefined ? `appends[${index}]` : `deletions[${index - appendCount(append)}]`;
       throw invalidArgument(`${place}.stream_id`, 'is already in the transaction', 'each stream at most once');
     }
     streamIds.add(subject);
     if (part.change !== undefined) return part;
-    if ((part.createdAt !== undefined && !isSequence) || part.missedEvents === true) {
-      const field = part.missedEvents === true ? 'missed_events' : 'created_at';
-      throw invalidArgument(`appends[${index}].${field}`, 'is set', 'only outside of a transaction');
+    if (part.createdAt !== undefined || part.missedEvents === true) {
+      throw onlyOutsideTransaction(index, part.missedEvents === true ? 'missed_events' : 'created_at');
     }
-    const place: PartContext = { prefix: `appends[${index}].`, isSequence, events, bytes };
-    const validated = validatePart(part, place, checked);
-    ({ events, bytes } = place);
-    return validated;
+    return validatePart(part, `appends[${index}].`, totals, checked);
   });
   if (append.condition !== null) validateCondition(append.condition, streams);
-  const hasErasedFields = isSequence && streams.some((part) => part.events[0]?.erasedFields !== undefined);
-  return { ...append, streams, ...(hasErasedFields && { level: FIELD_ERASURE_LEVEL }) };
+  return { ...append, streams };
 }
 
-function validateSequence(append: Append): void {
-  validateCount(append.streams.length, 1, limits.appendsPerSequence, 'appends', () => 'appends');
-  if (append.condition !== null || appendCount(append) < append.streams.length) {
-    throw invalidArgument('sequence', 'is set together with a condition or deletions', 'only appends');
-  }
+export function onlyOutsideTransaction(index: number, field: string): Error {
+  return invalidArgument(`appends[${index}].${field}`, 'is set', 'only outside of a transaction');
 }
 
 /** The appends of a transaction come before its deletions. */
@@ -130,27 +115,37 @@ export function validateExpectedVersion(version: ExpectedVersion, field: () => s
   if (version.kind === 'revision') validateInteger(version.revision, 0, field);
 }
 
-/** Validates one stream's part, and adds its events and bytes to the totals in `place`. */
-function validatePart(part: StreamAppend, place: PartContext, checked: CheckedEvents): StreamAppend {
-  const { prefix } = place;
-  const validateId = place.isSequence === true && isMoveStream(part.streamId) ? validateStreamId : validateUserStreamId;
-  validateId(part.streamId, () => `${prefix}stream_id`);
-  validateExpectedVersion(part.expectedVersion, () => `${prefix}expected_version.revision`);
+function validatePart(part: StreamAppend, prefix: string, totals: Totals, checked: CheckedEvents): StreamAppend {
+  validateUserStreamId(part.streamId, () => `${prefix}stream_id`);
   const [first] = part.events;
-  if (first !== undefined && (first.arrivesErased ?? first.erasedFields) && place.isSequence !== true) {
+  if (first !== undefined && (first.arrivesErased ?? first.erasedFields)) {
     throw invalidArgument(prefix + (first.erasedFields ? 'erased_fields' : 'erased'), 'is set', 'only in a sequence');
   }
+  return validateContent(part, prefix, totals, checked);
+}
+
+/**
+ * Validates a part except for its stream id, and adds its events and bytes to `totals`. `prefix` is
+ * empty or ends with a dot.
+ */
+export function validateContent(
+  part: StreamAppend,
+  prefix: string,
+  totals: Totals,
+  checked: CheckedEvents,
+): StreamAppend {
+  validateExpectedVersion(part.expectedVersion, () => `${prefix}expected_version.revision`);
   const count = part.events.length;
   validateCount(count, 1, limits.eventsPerAppend, 'events', () => `${prefix}events`);
-  place.events += count;
-  validateCount(place.events, 1, limits.eventsPerAppend, 'events in total', () => `${prefix}events`);
-  place.bytes += erasedFieldsBytes(part);
+  totals.events += count;
+  validateCount(totals.events, 1, limits.eventsPerAppend, 'events in total', () => `${prefix}events`);
+  totals.bytes += erasedFieldsBytes(part);
   const canonical: ProposedEvent[] = [];
   let copied = false;
   for (const [index, event] of part.events.entries()) {
     const id = validateEventId(event.id, () => `${prefix}events[${index}].id`);
-    place.bytes += (checked.size === 0 ? undefined : checked.get(event)) ?? validateEvent(event, prefix, index);
-    if (place.bytes > limits.appendBytes) throw tooLarge(prefix);
+    totals.bytes += (checked.size === 0 ? undefined : checked.get(event)) ?? validateEvent(event, prefix, index);
+    if (totals.bytes > limits.appendBytes) throw tooLarge(prefix);
     copied ||= id !== event.id;
     canonical.push(id === event.id ? event : { ...event, id });
   }

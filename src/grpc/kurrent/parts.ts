@@ -9,7 +9,7 @@ import type { PipelineOf } from '../native/methods.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
-import { sourcePlaces } from '../../pipeline/system/move.ts';
+import { sourcePlaces } from '../../pipeline/import/move.ts';
 import type { Accounts } from '../../security/accounts/accounts.ts';
 import { Positions } from './values/position.ts';
 

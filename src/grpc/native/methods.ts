@@ -19,7 +19,8 @@ import type { Binder } from '../calls/bind-service.ts';
 import { accessMethods } from './access-methods.ts';
 import { METHOD_RULES } from '../access/method-rules.ts';
 import { encodeAppendResponse, encodeTransactionResponse } from './append/append-response.ts';
-import { readAppendEvent, readAppendTransaction, readLargeAppendEvent } from './append/append-request.ts';
+import { isSequence, readAppendEvent, readAppendTransaction, readLargeAppendEvent } from './append/append-request.ts';
+import type { AppendRequest } from './append/append-request.ts';
 import { bindMethods as bind } from '../calls/bind-methods.ts';
 import type { CallContext } from '../calls/call-context.ts';
 import { clusterMethods } from './cluster-methods.ts';
@@ -97,8 +98,9 @@ type Appends = Pick<
 function appends(pipelineOf: PipelineOf, forwarder: Forwarder | null): Appends {
   const runWith =
     (bytesMax: number) =>
-    (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> => {
+    (append: AppendRequest, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> => {
       const pipeline = pipelineOf(call);
+      if (isSequence(append)) return pipeline.appendSequence(append, signal);
       const results = pipeline.append(append, signal);
       const part = append.streams[0];
       if (part?.missedEvents !== true) return results;
@@ -117,7 +119,7 @@ function appends(pipelineOf: PipelineOf, forwarder: Forwarder | null): Appends {
     read: (message: Uint8Array) => readAppendTransaction(message),
     readLarge: async (message: Uint8Array) =>
       readAppendTransaction(message, await prepareEvents(message, EVENT_PATHS.transaction)),
-    run: async (append: Append, signal: AbortSignal, call: ServedCall) => ({
+    run: async (append: AppendRequest, signal: AbortSignal, call: ServedCall) => ({
       append,
       results: await run(append, signal, call),
     }),

@@ -15,6 +15,7 @@ import { isJsonText } from '../../lib/text/json-scanner.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import { outputEvent, partitionResultStream, RESULT_TAG, RESULTS_PREFIX, resultTag, validateTarget } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
+import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { WriteParts } from './progress.ts';
 import { ANY } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
@@ -25,6 +26,7 @@ import type { States } from './states.ts';
 type Subject = Omit<StoredProjection, 'revision'>;
 
 interface Target extends WriteParts {
+  readonly pipeline: Pick<EventPipeline, 'append' | 'appendSequence'>;
   readonly definition: Definition;
   readonly script: ScriptDefinition;
   readonly states: States;
@@ -135,7 +137,6 @@ export async function appendResults({ results }: ServerProjectionImport, target:
   }
   // A sequence ends before a refused part, and the next call then rejects with the reason.
   for (let done = 0; done < parts.length;) {
-    const sequence = { streams: parts.slice(done), condition: null, isSequence: true };
-    done += (await pipeline.append(sequence, signal)).length;
+    done += (await pipeline.appendSequence({ streams: parts.slice(done) }, signal)).length;
   }
 }

@@ -46,7 +46,7 @@ export interface AppendOptions {
    * milliseconds.
    */
   readonly clockStepMillisMax: number;
-  /** Whether the rules of `system/await-import.ts` apply. */
+  /** Whether the rules of `import/await-import.ts` apply. */
   readonly awaitsImport: boolean;
   /**
    * Resolves one turn of the event loop later. When the queue was empty, this lets requests that

@@ -32,7 +32,9 @@ import { Admission } from './admission.ts';
 import { DEFAULT_APPEND_OPTIONS } from './append-options.ts';
 import type { Wanted } from './append-lanes.ts';
 import type { AppendOptions } from './append-options.ts';
-import { IMPORT_STREAM } from '../system/await-import.ts';
+import { ImportWait } from '../import/await-import.ts';
+import { GroupImports } from '../import/group-imports.ts';
+import { DOUBT_STREAM } from '../system/doubt-marks.ts';
 import { ConditionChecks } from './conditions/condition-checks.ts';
 import { HOLD_MILLIS } from './conditions/condition-progress.ts';
 import { decideGroup } from './decide-group.ts';
@@ -51,6 +53,7 @@ export class AppendPipeline {
    * The ranges in which recent reads found no match. Append conditions need not search them again.
    */
   readonly gaps: QueryGaps;
+  readonly importWait: ImportWait;
   readonly #store: Store;
   readonly #options: AppendOptions;
   readonly #admission: Admission;
@@ -94,6 +97,7 @@ export class AppendPipeline {
       if (this.#groups.broken) this.#interruption.abort();
       this.#awaken();
     });
+    this.importWait = new ImportWait(store, this.#options.awaitsImport);
     this.#eventClock = new EventClock(this.#options);
     this.#room = new RoomForRemovals(store, this.#options.clock);
     this.gaps = new QueryGaps(store);
@@ -121,10 +125,15 @@ export class AppendPipeline {
     return this.#admission.bytes;
   }
 
-  /** See EventPipeline.append. */
-  append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+  /** See `EventPipeline.append`, and with `sequence`, `EventPipeline.appendSequence`. */
+  append(
+    append: Append,
+    signal: AbortSignal,
+    sequence: PendingAppend['sequence'] = null,
+  ): Promise<readonly AppendResult[]> {
     return new Promise((resolve, reject) => {
       const pending = new PendingAppend(append, this.#options, resolve, reject);
+      pending.sequence = sequence;
       const { condition } = pending;
       if (condition !== null) condition.checkedEnd = this.gaps.skip(condition.query.query, condition.checkedEnd);
       this.#aborts.watch(pending, signal);
@@ -132,18 +141,12 @@ export class AppendPipeline {
     });
   }
 
-  /** See `EventPipeline.awaitsImport`. */
-  async awaitsImport(): Promise<boolean> {
-    if (!this.#options.awaitsImport) return false;
-    return !(await this.#store.loadForDecision(needOf([], true))).heads.has(IMPORT_STREAM);
-  }
-
   /**
    * Resolves with the time that new events get now, once no earlier event is in flight. `last` is
    * the time of the newest applied event.
    */
   async settle(last: number): Promise<number> {
-    if (this.#options.awaitsImport && (await this.awaitsImport())) return last;
+    if (await this.importWait.isAwaited()) return last;
     const now = this.#eventClock.next(last);
     await this.#groups.settled;
     return now;
@@ -210,7 +213,8 @@ export class AppendPipeline {
     const group = takeGroup(this.#admission.lanes, this.#options.group, this.#allowedSizes);
     this.#options.observer.queueMeasured(this.#admission.count, this.#admission.bytes, this.#groups.count);
     const { needsMarks } = this.#eventClock;
-    const need = needOf(group, this.#options.awaitsImport, needsMarks);
+    const { streams } = this.importWait;
+    const need = needOf(group, needsMarks ? [...streams, DOUBT_STREAM] : streams);
     try {
       const inFlight = await this.#makeRoom();
       const refusing = refuseLostRevisions(group, this.#store);
@@ -218,12 +222,14 @@ export class AppendPipeline {
       inFlight.dropApplied(this.#store.appliedEnd);
       const facts = await unlessAborted(this.#interruption.signal, () => this.#store.loadForDecision(need));
       if (this.#room.isAwaitedBy(group)) await this.#room.wait(this.#interruption.signal);
-      const time = this.#groups.broken ? null : this.#eventClock.forGroup(inFlight, facts, needsMarks);
+      const imports = new GroupImports(this.importWait.isAwaitedIn(facts, inFlight));
+      const last = imports.clockReference(inFlight.lastCreatedAt);
+      const time = this.#groups.broken ? null : this.#eventClock.forGroup(inFlight, facts, needsMarks, last);
       if (time === null) {
         this.#admission.putBack(group);
         return;
       }
-      const decided = decideGroup(group, inFlight, facts, time, this.#store);
+      const decided = decideGroup(group, inFlight, facts, { time, imports }, this.#store);
       this.#postpone(decided.postponed, inFlight.nextPosition);
       if (decided.decisions.length + decided.accepted.length === 0) return;
       const bytes = this.#groups.launch(decided, this.#epoch);

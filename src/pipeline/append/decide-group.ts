@@ -10,22 +10,18 @@ import { notServing } from '../../domain/errors.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isSystemStream, readMetadataRules } from '../../domain/removal/stream-metadata.ts';
 import type { Store } from '../../ports/store.ts';
-import { END_OF_IMPORT, keepsTime } from '../system/await-import.ts';
-import { decideSequence, refusalOfCopy, refusalOfOtherTime } from './decide-imports.ts';
+import type { GroupImports } from '../import/group-imports.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
 import type { GroupTime } from './event-clock.ts';
 import type { InFlightState } from './in-flight-state.ts';
 import { locateDuplicate, positionSources } from './locate-duplicate.ts';
-import type { Answer, PendingAppend } from './pending-append.ts';
+import type { Answer, PendingAppend, Veto } from './pending-append.ts';
 
 /** An append with the answer that its caller gets once the group is durable. */
 export interface AppendDecision {
   readonly pending: PendingAppend;
   readonly answer: Answer;
 }
-
-/** The time 0 stands for a store without events. */
-const EARLIEST_MICROS = 1;
 
 export interface DecidedGroup {
   /** In the order of the group, without appends that were answered before. */
@@ -44,15 +40,14 @@ export function decideGroup(
   group: readonly PendingAppend[],
   inFlight: InFlightState,
   facts: DecisionFacts,
-  time: GroupTime,
+  { time, imports }: { readonly time: GroupTime; readonly imports: GroupImports },
   store: Store,
 ): DecidedGroup {
   const view = new DecisionOverlay(inFlight, facts, store.removals);
   const decisions: AppendDecision[] = [];
   const accepted: DecidedAppend[] = [];
   const postponed: PendingAppend[] = [];
-  let { awaitsImport, mark } = time;
-  const copies = { bytes: 0 };
+  let { mark } = time;
   const sources = positionSources(view, inFlight, store);
 
   const accept = (parts: readonly DecidedAppend[]): void => {
@@ -66,32 +61,27 @@ export function decideGroup(
    * Returns null if the condition of the append needs a search. `pending` is null for the store's
    * own appends, which no limit may refuse.
    */
-  const decideOne = (append: Append, pending: PendingAppend | null): Answer | null => {
-    const asked = append.streams[0]?.createdAt;
-    const isBackdated = keepsTime(append, awaitsImport);
-    const last = inFlight.lastCreatedAt;
-    const getsNow = asked === undefined && !isBackdated;
-    const createdAt =
-      asked === undefined ? Math.max(isBackdated ? EARLIEST_MICROS : time.now, last) : time.clock.kept(asked, last);
+  const decideOne = (append: Append, pending: PendingAppend | null, veto?: Veto): Answer | null => {
+    const keptTime = imports.keptTime(append, inFlight.lastCreatedAt, time.clock);
+    const createdAt = keptTime ?? Math.max(time.now, inFlight.lastCreatedAt);
     const decision = decide(append, view, { nextPosition: inFlight.nextPosition, createdAt });
     if (decision.kind === 'condition-unknown') return null;
     if (decision.kind === 'rejected') return decision.error;
     if (decision.kind === 'duplicate') return locateDuplicate(decision, sources);
-    const { jump, parts } = decision;
     const refusal =
       refusalOfOldTime(append, view, time.clock.doubt) ??
-      (pending?.append.isSequence === true ? refusalOfOtherTime(asked ?? createdAt, createdAt) : null) ??
-      (pending === null ? null : refusalByStore(append, pending.bytes, store)) ??
-      refusalOfCopy(jump, copies);
+      veto?.(decision, createdAt) ??
+      (pending === null ? null : refusalByStore(append, pending.bytes, store));
     if (refusal !== null) return refusal;
-    if (getsNow) awaitsImport = false;
-    // A mark before an imported event would take that event's time from it.
-    if (getsNow && mark !== null) {
+    if (keptTime === null) imports.noteCurrentTime();
+    // The mark has the current time, so no event that keeps an earlier time could follow it.
+    if (keptTime === null && mark !== null) {
       const first = mark;
       mark = null;
       void decideOne(first, null);
-      return decideOne(append, pending);
+      return decideOne(append, pending, veto);
     }
+    const { jump, parts } = decision;
     accept(jump === null ? parts : [jump, ...parts]);
     return parts.map((part) => acceptedResult(part, view));
   };
@@ -99,16 +89,16 @@ export function decideGroup(
   for (const pending of group) {
     if (pending.answered) continue;
     view.condition = pending.condition;
-    const { append } = pending;
+    const { append, sequence } = pending;
     const answer =
-      append.isSequence === true
-        ? decideSequence(append, (one) => decideOne(one, pending))
-        : decideOne(append, pending);
+      sequence === null
+        ? decideOne(append, pending)
+        : imports.decideSequence(append, sequence.importer, view, (one, veto) => decideOne(one, pending, veto));
     pending.decided = answer !== null;
     if (answer === null) postponed.push(pending);
     else decisions.push({ pending, answer });
   }
-  if (time.awaitsImport && !awaitsImport) void decideOne(END_OF_IMPORT, null);
+  if (imports.lastAppend !== null) void decideOne(imports.lastAppend, null);
   return { decisions, accepted, postponed };
 }
 

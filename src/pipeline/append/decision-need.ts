@@ -7,15 +7,12 @@ import { countsMetadata } from '../../domain/expected-version.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isSystemStream, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
-import { IMPORT_STREAM } from '../system/await-import.ts';
-import { DOUBT_STREAM } from '../system/doubt-marks.ts';
 import type { PendingAppend } from './pending-append.ts';
 
-/** The combined need of all appends, with the heads of the store's own streams that they affect. */
-export function needOf(group: readonly PendingAppend[], awaitsImport = false, needsMarks?: boolean): DecisionNeed {
+/** The combined need of all appends, with the heads of some of the store's own streams. */
+export function needOf(group: readonly PendingAppend[], ownStreams: readonly string[]): DecisionNeed {
   const streams = new Map<string, ProposedEvent[]>();
-  if (awaitsImport) streams.set(IMPORT_STREAM, []);
-  if (needsMarks) streams.set(DOUBT_STREAM, []);
+  for (const streamId of ownStreams) streams.set(streamId, []);
   const documents: string[] = [];
   let firstRevisions: Map<string, number> | undefined;
   const needHead = (streamId: string): void => {

@@ -19,7 +19,6 @@
  */
 import type { Append, DecisionFacts } from '../../domain/append.ts';
 import { AHEAD_MICROS, CLOCKS_DISAGREE, earliestMicros, STEADY_MILLIS } from '../../lib/checked-clock.ts';
-import { IMPORT_STREAM } from '../system/await-import.ts';
 import { beginsDoubt, DOUBT_STREAM, doubtMark } from '../system/doubt-marks.ts';
 import type { AppendOptions } from './append-options.ts';
 import type { InFlightState } from './in-flight-state.ts';
@@ -32,7 +31,7 @@ const LATEST_MICROS = 7_258_118_400_000_000;
 const JUMPED_AHEAD =
   'the clock is far ahead of the newest event; retry when it has been steady for 15 minutes or, if it is right, restart the server with a larger --max-clock-step';
 
-type EventClockOptions = Pick<AppendOptions, 'clock' | 'clockStepMillisMax' | 'awaitsImport' | 'observer' | 'logger'>;
+type EventClockOptions = Pick<AppendOptions, 'clock' | 'clockStepMillisMax' | 'observer' | 'logger'>;
 
 /** The time that the events of a group get. */
 export interface GroupTime {
@@ -41,8 +40,6 @@ export interface GroupTime {
   readonly clock: Pick<EventClock, 'kept' | 'doubt'>;
   /** The mark that must precede the first event with the time `now`, if any. */
   readonly mark: Append | null;
-  /** Whether the store awaits an import when the group begins. */
-  readonly awaitsImport: boolean;
 }
 
 interface Reading {
@@ -83,14 +80,11 @@ export class EventClock {
 
   /**
    * Returns the time for the next group, or null if the group must be loaded again, with the head
-   * of the marks. `hasMarks` says whether `facts` were loaded with it.
+   * of the marks. `hasMarks` says whether `facts` were loaded with it. `last` is for {@link next}.
    */
-  forGroup(inFlight: InFlightState, facts: DecisionFacts, hasMarks: boolean): GroupTime | null {
-    const awaitsImport =
-      this.#options.awaitsImport && !facts.heads.has(IMPORT_STREAM) && inFlight.stream(IMPORT_STREAM) === undefined;
-    // Imported events may be years old, which is no sign that the clock has jumped.
-    const now = this.next(awaitsImport ? 0 : inFlight.lastCreatedAt);
-    const time = { now, clock: this, awaitsImport, mark: null };
+  forGroup(inFlight: InFlightState, facts: DecisionFacts, hasMarks: boolean, last: number): GroupTime | null {
+    const now = this.next(last);
+    const time = { now, clock: this, mark: null };
     if (!hasMarks) return this.needsMarks ? null : time;
     const revision = (inFlight.stream(DOUBT_STREAM)?.head ?? facts.heads.get(DOUBT_STREAM))?.lastRevision ?? -1;
     this.#isMarked = beginsDoubt(revision);

@@ -4,11 +4,13 @@
  */
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { countEvents, appendMemory } from '../../domain/append-size.ts';
+import type { Accepted } from '../../domain/decide.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import type { ChurningMap } from '../../lib/collections/churning-map.ts';
 import type { LinkedQueue, QueueItem } from '../../lib/collections/linked-queue.ts';
 import type { AppendOutcome, PipelineObserver } from '../../telemetry/pipeline-observer.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { Importer } from '../event-pipeline.ts';
 import { ConditionProgress } from './conditions/condition-progress.ts';
 
 /**
@@ -16,6 +18,9 @@ import { ConditionProgress } from './conditions/condition-progress.ts';
  * are looked up. That promise never rejects with a StoreError.
  */
 export type Answer = readonly AppendResult[] | StoreError | Promise<readonly AppendResult[] | StoreError>;
+
+/** Returns why an append that would be accepted with this time is refused, or null. */
+export type Veto = (accepted: Accepted, createdAt: number) => StoreError | null;
 
 export type Resolve = (results: readonly AppendResult[]) => void;
 export type Reject = (error: Error) => void;
@@ -41,6 +46,8 @@ export class PendingAppend implements QueueItem<PendingAppend> {
   decided = false;
   /** How far its condition has been checked; null without a condition. */
   readonly condition: ConditionProgress | null;
+  /** Set if the parts of `append` are those of a sequence. */
+  sequence: { readonly importer: Importer | undefined } | null = null;
   /** How many times its group has lost the race for a commit. */
   races = 0;
   /** Where {@link AbortWatch} keeps it until it is answered. */

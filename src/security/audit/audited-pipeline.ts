@@ -2,7 +2,7 @@
  * A caller's pipeline that records its appends and reads for the audit. Refusals are left out: the
  * guarded pipeline below has recorded them.
  */
-import type { Append, AppendResult } from '../../domain/append.ts';
+import type { Append, AppendParts, AppendResult, Sequence } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
@@ -48,9 +48,15 @@ export class AuditedPipeline implements CallerPipeline {
     return this.#pipeline.identity;
   }
 
-  /** Recorded with its outcome. */
   append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
-    const result = this.#pipeline.append(append, signal);
+    return this.#watchAppend(append, this.#pipeline.append(append, signal));
+  }
+
+  appendSequence(sequence: Sequence, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    return this.#watchAppend(sequence, this.#pipeline.appendSequence(sequence, signal));
+  }
+
+  #watchAppend<T>(append: AppendParts, result: Promise<T>): Promise<T> {
     for (const part of append.streams) {
       if (part.change !== undefined) void this.#watch('change', subjectOfPart(part), result);
     }

@@ -5,12 +5,12 @@ import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
-import type { Append, AppendResult } from '../../../src/domain/append.ts';
+import type { AppendResult, Sequence } from '../../../src/domain/append.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { importInto } from '../../support/client/import-into.ts';
-import { eventId, part, transaction } from '../../support/events.ts';
+import { eventId, part } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
@@ -19,15 +19,15 @@ import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-type Run = (append: Append) => Promise<readonly AppendResult[]>;
+type Run = (append: Sequence) => Promise<readonly AppendResult[]>;
 
 /** A server whose sequences pass through `disturb`. */
-async function disturbed(disturb: (append: Append, run: Run) => ReturnType<Run>) {
+async function disturbed(disturb: (append: Sequence, run: Run) => ReturnType<Run>) {
   const pipeline = createPipeline(await MemoryStore.open());
   onTestFinished(() => pipeline.stop());
-  const append: typeof pipeline.append = (asked, signal) =>
-    asked.isSequence === true ? disturb(asked, (one) => pipeline.append(one, signal)) : pipeline.append(asked, signal);
-  return serviceOfTest({ pipeline: { ...pipeline, append } });
+  const appendSequence: typeof pipeline.appendSequence = (asked, signal) =>
+    disturb(asked, (one) => pipeline.appendSequence(one, signal));
+  return serviceOfTest({ pipeline: { ...pipeline, appendSequence } });
 }
 
 const fileOf = (lines: readonly object[]): string =>
@@ -59,7 +59,7 @@ describe('the order', () => {
       const target = await disturbed(async (append, run) => {
         const [fault, count = Infinity] = left.pop() ?? [];
         if (fault === 'overload') throw new StoreError('OVERLOADED', 'full', { queue: 'appends', limit: 1 });
-        if (fault === 'writer' && !keep) await run(transaction([part('s0', [left.length])]));
+        if (fault === 'writer' && !keep) await run({ streams: [part('s0', [left.length])] });
         const results = await run({ ...append, streams: append.streams.slice(0, count + 1) });
         if (fault === 'lost') throw new StoreError('OUTCOME_UNKNOWN', 'lost', { reason: 'failover' });
         return results;
@@ -121,7 +121,7 @@ describe('the order', () => {
     let calls = 0;
     const target = await disturbed((append, run) =>
       calls++ === 0
-        ? former.append({ ...append, streams: append.streams.slice(0, 1) }, new AbortController().signal)
+        ? former.appendSequence({ ...append, streams: append.streams.slice(0, 1) }, new AbortController().signal)
         : run(append),
     );
     const { code, stderr } = await importInto(target, fileOf([{ stream: 'a' }, { stream: 'b' }]));
@@ -244,7 +244,7 @@ describe('the times', () => {
   it('stop an import when another writer comes in between', async () => {
     const target = await disturbed(async (append, run) => {
       const results = await run({ ...append, streams: append.streams.slice(0, 1) });
-      return run(transaction([part('other', [1])])).then(() => results);
+      return run({ streams: [part('other', [1])] }).then(() => results);
     });
     const { stderr } = await importInto(target, dated('2020-01-01', '2020-01-02'), '--keep-times');
     expect(stderr).toMatch(/line 2: .*newest event/);

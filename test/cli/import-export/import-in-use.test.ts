@@ -23,10 +23,10 @@ const textOf = (lines: readonly object[]): string =>
 
 /** Calls `look` after each batch of an import, before the import gets its answer. */
 function afterEachBatch({ pipeline }: GrpcService, look: () => Promise<unknown>): void {
-  const append = pipeline.append.bind(pipeline);
-  vi.spyOn(pipeline, 'append').mockImplementation(async (asked, signal) => {
-    const results = await append(asked, signal);
-    if (asked.isSequence === true) await look();
+  const appendSequence = pipeline.appendSequence.bind(pipeline);
+  vi.spyOn(pipeline, 'appendSequence').mockImplementation(async (...call) => {
+    const results = await appendSequence(...call);
+    await look();
     return results;
   });
 }

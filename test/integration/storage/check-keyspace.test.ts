@@ -125,7 +125,7 @@ it.each([2, 3] as const)(
         return { streamId, firstRevision, events, expectedVersion: ANY };
       }),
     );
-    await node.pipeline.append({ streams, condition: null, isSequence: true }, signal);
+    await node.pipeline.appendSequence({ streams }, signal);
     await node.delete('deleted');
     await node.untilErased(await node.erase('erased'));
     await untilRemoved(node.store);

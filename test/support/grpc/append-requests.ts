@@ -2,7 +2,7 @@
  * Random append requests, and the domain objects that they stand for.
  */
 import * as fc from 'fast-check';
-import type { Append } from '../../../src/domain/append.ts';
+import type { AppendParts } from '../../../src/domain/append.ts';
 import type { AppendEventRequest, ExpectedVersion } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 
 const bytes = fc
@@ -69,7 +69,7 @@ function hex(value: Uint8Array): string {
 }
 
 /** A decoded append in a form that can be compared with {@link expectedAppend}. */
-export function plainAppend(append: Append): object[] {
+export function plainAppend(append: AppendParts): object[] {
   return append.streams.map((stream) => ({
     ...stream,
     events: stream.events.map(({ id, type, data, contentType, metadata, tags }) => {

@@ -47,6 +47,7 @@ export function pipelineOver(client: GraveyarClient, stopServer: () => Promise<v
       throw new Error('no client can read records');
     },
     append: (append, signal) => translated(runAppend(client, append, signal), signal),
+    appendSequence: () => Promise.reject(new Error('the contracts send no sequences')),
     readStream: (read, signal) =>
       batches(client.readStream(read.streamId, { ...readOptions(read), ...from(read.fromRevision), signal }).batches()),
     readAll: (read, signal) => batches(client.readAll({ ...allOptions(read), signal }).batches()),

@@ -19,6 +19,7 @@ export function scriptedPipeline(given: Partial<EventPipeline>): EventPipeline {
     forks: () => Promise.resolve([]),
     move: { state: null },
     append: notExpected,
+    appendSequence: notExpected,
     readStream: notExpected,
     readAll: notExpected,
     loadStream: () => Promise.resolve(null),

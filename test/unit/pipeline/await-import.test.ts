@@ -1,16 +1,16 @@
 // What the pipeline does for imports: sequences of appends, and the times while it awaits them.
 import { expect, it, onTestFinished } from 'vitest';
 import type { StreamAppend } from '../../../src/domain/append.ts';
-import { validateTransaction } from '../../../src/domain/validate/validate-append.ts';
+import { validateSequence } from '../../../src/domain/validate/validate-sequence.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { part, transaction } from '../../support/events.ts';
+import { part } from '../../support/events.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { expectSubcode } from '../../support/subcodes.ts';
 
 const { signal } = new AbortController();
 const at = (createdAt: number, id: number): StreamAppend => ({ ...part('s', [id]), createdAt });
-const sequence = (...parts: StreamAppend[]) => ({ ...transaction(parts), isSequence: true });
+const sequence = (...parts: StreamAppend[]) => ({ streams: parts });
 
 async function awaiting() {
   const clock = new ManualClock();
@@ -20,7 +20,7 @@ async function awaiting() {
   const append = async (...parts: StreamAppend[]) => {
     const pipeline = createPipeline(store, { clock, append: { awaitsImport: true } });
     try {
-      const results = await pipeline.append(sequence(...parts), signal);
+      const results = await pipeline.appendSequence(sequence(...parts), signal);
       await store.awaitLinearizable(signal);
       const times = (await Array.fromAsync(store.records(0))).flat().map(({ createdAt }) => createdAt);
       return { results, times, settled: await pipeline.appends.settle(times.at(-1) ?? 0) };
@@ -51,11 +51,10 @@ it('skips the repeated parts of a sequence, and ends it at a part that cannot ha
   expect((await append(at(now + 60_000_000, 4))).times).toEqual([5, 7, 7, now]);
 });
 
-it('limits a sequence to 1,000 plain appends', () => {
+it('limits a sequence to 1,000 appends', () => {
   const parts = Array.from({ length: 1001 }, (_, n) => at(1, n));
-  expect(validateTransaction(sequence(...parts.slice(1))).streams).toHaveLength(1000);
-  expect(() => validateTransaction(sequence(...parts))).toThrow('1,000');
-  expect(() => validateTransaction(sequence({ ...part('$$s', [1]), change: 'delete' }))).toThrow('deletions');
+  expect(validateSequence(sequence(...parts.slice(1))).streams).toHaveLength(1000);
+  expect(() => validateSequence(sequence(...parts))).toThrow('1,000');
 });
 
 it('finds the positions of a repeated sequence with one read for each event, and few at a time', async () => {
@@ -63,7 +62,7 @@ it('finds the positions of a repeated sequence with one read for each event, and
   const pipeline = createPipeline(store);
   onTestFinished(() => pipeline.stop().then(() => store.close()));
   const append = sequence(...Array.from({ length: 100 }, (_, n) => at(1, n)));
-  const first = await pipeline.append(append, signal);
+  const first = await pipeline.appendSequence(append, signal);
   await store.awaitLinearizable(signal);
   const positionOf = store.positionOf.bind(store);
   const running: number[] = [];
@@ -72,7 +71,9 @@ it('finds the positions of a repeated sequence with one read for each event, and
     running.push(running.length + 1 - ended);
     return positionOf(...place).finally(() => (ended += 1));
   };
-  expect(await pipeline.append(append, signal)).toEqual(first.map((result) => ({ ...result, duplicate: true })));
+  expect(await pipeline.appendSequence(append, signal)).toEqual(
+    first.map((result) => ({ ...result, duplicate: true })),
+  );
   // The head of the stream has the positions of its first and last event.
   expect([running.length, Math.max(...running)]).toEqual([98, 8]);
 });

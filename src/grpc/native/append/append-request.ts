@@ -12,6 +12,7 @@ import type {
   EventsAppend,
   ExpectedVersion,
   ImportAppend,
+  Sequence,
   StreamAppend,
   StreamCheck,
 } from '../../../domain/append.ts';
@@ -28,6 +29,7 @@ import {
   validateStreamAppend,
   validateTransaction,
 } from '../../../domain/validate/validate-append.ts';
+import { validateSequence } from '../../../domain/validate/validate-sequence.ts';
 import { invalidArgument, validateCount, validateUserStreamId } from '../../../domain/validate/validate-text.ts';
 import { IMPORTED, REQUEST, TRANSACTION, VERSION } from '../../../lib/protobuf/tags.ts';
 import {
@@ -72,10 +74,18 @@ export function decodeAppendEvent(message: Uint8Array, prepared = NOTHING_PREPAR
   return { streams: [validateStreamAppend(append, '', prepared.checked)], condition: null };
 }
 
-/** The append of an AppendTransactionRequest message, validated. Throws INVALID_ARGUMENT. */
-export function readAppendTransaction(message: Uint8Array, prepared = NOTHING_PREPARED): Append {
-  const append = decodeRequest({ decode: (reader) => readTransaction(reader, prepared) }, message);
-  return validateTransaction(append, prepared.checked);
+/** What an AppendTransactionRequest message asks for. */
+export type AppendRequest = Append | Sequence;
+
+export function isSequence(request: AppendRequest): request is Sequence {
+  return request.condition === undefined;
+}
+
+/** Decodes and validates an AppendTransactionRequest message. Throws INVALID_ARGUMENT. */
+export function readAppendTransaction(message: Uint8Array, prepared = NOTHING_PREPARED): AppendRequest {
+  const request = decodeRequest({ decode: (reader) => readTransaction(reader, prepared) }, message);
+  const { checked } = prepared;
+  return isSequence(request) ? validateSequence(request, checked) : validateTransaction(request, checked);
 }
 
 /**
@@ -179,12 +189,12 @@ function readImported(reader: RequestReader, end: number, prefix: string, prepar
   return Object.assign(part, { firstRevision });
 }
 
-function readTransaction(reader: RequestReader, prepared: PreparedEvents): Append {
+function readTransaction(reader: RequestReader, prepared: PreparedEvents): AppendRequest {
   const streams: StreamAppend[] = [];
   const imports: StreamAppend[] = [];
   const deletions: StreamAppend[] = [];
   let condition: AppendCondition | null = null;
-  let isSequence = false;
+  let asksForSequence = false;
   let store: StoreIdentity | undefined;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
@@ -194,22 +204,22 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
       imports.push(readImported(reader, reader.nestedEnd(reader.len), `appends[${imports.length}].`, prepared));
     } else if (tag === TRANSACTION.condition) condition = toCondition(ConditionMessage.decode(reader, reader.uint32()));
     else if (tag === TRANSACTION.store) store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), 'store');
-    else if (tag === TRANSACTION.sequence) isSequence = reader.bool();
+    else if (tag === TRANSACTION.sequence) asksForSequence = reader.bool();
     else if (tag === TRANSACTION.deletions) {
       const message = DeleteStreamRequest.decode(reader, reader.uint32());
       deletions.push(deletionPart(message, `deletions[${deletions.length}].`));
     } else skip(reader, tag);
   }
-  const checks = isSequence ? [] : takeChecks(streams, deletions.length > 0);
-  const append = {
-    streams: [...streams, ...imports, ...deletions],
-    condition,
-    ...(checks.length > 0 && { checks }),
-    ...(store === undefined ? {} : { store }),
-  };
-  if (imports.length === 0) return isSequence ? { ...append, isSequence } : append;
-  if (streams.length > 0) throw invalidArgument('imports', 'is set together with appends', 'one of them');
-  return { ...append, isSequence: true };
+  const origin = store === undefined ? {} : { store };
+  if (!asksForSequence && imports.length === 0) {
+    const checks = takeChecks(streams, deletions.length > 0);
+    return { streams: [...streams, ...deletions], condition, ...(checks.length > 0 && { checks }), ...origin };
+  }
+  if (streams.length > 0 && imports.length > 0)
+    throw invalidArgument('imports', 'is set together with appends', 'one of them');
+  if (condition !== null || deletions.length > 0)
+    throw invalidArgument('sequence', 'is set together with a condition or deletions', 'only appends');
+  return { streams: [...streams, ...imports], ...origin };
 }
 
 /** Removes the last appends if they only expect a version, and another part changes the store. */

@@ -1,7 +1,7 @@
 /**
  * Encodes the responses to appends.
  */
-import type { Append, AppendResult } from '../../../domain/append.ts';
+import type { AppendParts, AppendResult } from '../../../domain/append.ts';
 import { assert, defined } from '../../../lib/assert.ts';
 import {
   AppendEventResponse,
@@ -14,7 +14,7 @@ import type { EncodedFailure } from '../../../wire/status.ts';
 
 /** A transaction that succeeded. Its deletions are its last streams. */
 export interface AnsweredTransaction {
-  readonly append: Append;
+  readonly append: AppendParts;
   readonly results: readonly AppendResult[];
 }
 

@@ -15,13 +15,14 @@
  * HTTP/2 flow control holds the client back. After a half-close, the remaining appends are still
  * answered.
  */
-import type { Append, AppendResult } from '../../../domain/append.ts';
+import type { AppendResult } from '../../../domain/append.ts';
 import { isStoreError, notServing, StoreError } from '../../../domain/errors.ts';
 import type { ErrorCode } from '../../../domain/errors.ts';
 import { defined } from '../../../lib/assert.ts';
 import { oncePerTurn, systemClock } from '../../../lib/clock.ts';
 import { WorkSlices } from '../../../lib/flow/work-slices.ts';
 import type { SessionAnswer } from '../../../wire/gen/graveyar/v1/event_store.ts';
+import type { AppendRequest } from './append-request.ts';
 import { failureAnswer, successAnswer, transactionAnswer } from './append-response.ts';
 import type { CallContext } from '../../calls/call-context.ts';
 import { ServerCall } from '../../calls/server-call.ts';
@@ -51,7 +52,7 @@ export interface SessionBounds {
 
 /** What a session does with its appends. */
 export interface SessionMethod {
-  readonly run: (append: Append, signal: AbortSignal, call: ServedCall) => Promise<readonly AppendResult[]>;
+  readonly run: (append: AppendRequest, signal: AbortSignal, call: ServedCall) => Promise<readonly AppendResult[]>;
   readonly bounds: SessionBounds;
   readonly ordered: boolean;
 }

@@ -12,6 +12,7 @@ import { readVarint, varintEnd } from '../../../lib/varint.ts';
 import { LIST } from '../../../wire/lists/requests.ts';
 import { asBuffer, invalidRequest, RequestReader, skip } from '../../../wire/request-reader.ts';
 import { readAppendTransaction, readStreamAppend } from './append-request.ts';
+import type { AppendRequest } from './append-request.ts';
 import { isCanonicalItem, isChecked } from './canonical/checked-messages.ts';
 import { readCanonicalAppend } from './canonical/read-append.ts';
 import { EVENT_PATHS, LARGE_REQUEST_BYTES, NOTHING_PREPARED, prepareEvents } from './prepared-events.ts';
@@ -21,7 +22,7 @@ import type { PreparedEvents } from './prepared-events.ts';
 export interface SessionAppend {
   readonly correlationId: number;
   /** Validated. */
-  readonly append: Append | Error;
+  readonly append: AppendRequest | Error;
   readonly isTransaction: boolean;
 }
 
@@ -168,7 +169,7 @@ export class SessionRequest {
 }
 
 /** A large transaction would hold up the event loop, and gains nothing from sharing a call. */
-function readTransaction(message: Uint8Array, hasAppend: boolean): Append | Error {
+function readTransaction(message: Uint8Array, hasAppend: boolean): AppendRequest | Error {
   if (hasAppend) return invalidArgument('transaction', 'is set together with append', 'only one of them');
   if (message.length >= LARGE_REQUEST_BYTES) {
     const limit = `${countText(LARGE_REQUEST_BYTES - 1)} bytes in a list, more with AppendTransaction`;

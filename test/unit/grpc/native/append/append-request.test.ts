@@ -40,6 +40,16 @@ describe('append requests', () => {
     expect(error.details.field).toBe('appends[0].created_at');
   });
 
+  it.each([
+    { condition: { all: true, query: undefined } },
+    { deletions: [{ streamId: 'other', id: randomUUID(), tombstone: false, expectedVersion: undefined }] },
+  ])('are refused as a sequence with %j', (more) => {
+    const appends = [{ streamId: 's', events: [good], expectedVersion: undefined }];
+    const sequence = { appends, sequence: true, imports: [], deletions: [], condition: undefined, ...more };
+    const error = rejection(() => readAppendTransaction(AppendTransactionRequest.encode(sequence).finish()));
+    expect(error.details.field).toBe('sequence');
+  });
+
   it('are decoded like by the generated code', async () => {
     await fc.assert(
       fc.property(appendRequest, fc.option(fc.maxSafeNat(), { nil: undefined }), (message, createdAt) => {

@@ -6,12 +6,14 @@
  * The wait ends for good with the first write of an application that brings no time. The leader
  * records the end in a system stream, so it holds after a restart, a failover and a restore.
  */
-import type { Append } from '../../domain/append.ts';
+import type { Append, DecisionFacts } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isMoveStream, isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import type { InFlightState } from '../append/in-flight-state.ts';
 
 /** This stream exists once the wait has ended. */
-export const IMPORT_STREAM = '$graveyar-import';
+const IMPORT_STREAM = '$graveyar-import';
 
 const NO_BYTES = new Uint8Array(0);
 const ENDED = {
@@ -28,6 +30,31 @@ export const END_OF_IMPORT: Append = {
   streams: [{ streamId: IMPORT_STREAM, events: [ENDED], expectedVersion: { kind: 'any' } }],
   condition: null,
 };
+
+export class ImportWait {
+  /** The streams whose heads {@link isAwaitedIn} needs among the facts. */
+  readonly streams: readonly string[];
+  readonly #store: StoreReads;
+  readonly #isSet: boolean;
+
+  /** `isSet` is the value of the flag. */
+  constructor(store: StoreReads, isSet: boolean) {
+    this.#store = store;
+    this.#isSet = isSet;
+    this.streams = isSet ? [IMPORT_STREAM] : [];
+  }
+
+  /** Whether the wait goes on, as far as this member has applied. */
+  async isAwaited(): Promise<boolean> {
+    if (!this.#isSet) return false;
+    return !(await this.#store.loadForDecision({ streams: new Map([[IMPORT_STREAM, []]]) })).heads.has(IMPORT_STREAM);
+  }
+
+  /** Whether the wait goes on when a group begins. */
+  isAwaitedIn(facts: DecisionFacts, inFlight: InFlightState): boolean {
+    return this.#isSet && !facts.heads.has(IMPORT_STREAM) && inFlight.stream(IMPORT_STREAM) === undefined;
+  }
+}
 
 /**
  * Whether the append gets the time of the event before it. The record of a move always does,

@@ -5,7 +5,7 @@
  * KurrentDB's clients see. Only a move in progress takes source positions. The bases never
  * decrease.
  */
-import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
+import type { AppendResult, Sequence, StreamAppend } from '../../domain/append.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeState, MOVE_BEGUN, MOVE_COMPLETED, MOVE_SAVED } from '../../domain/move/record.ts';
 import type { MoveState } from '../../domain/move/record.ts';
@@ -14,9 +14,9 @@ import { isMoveStream, MOVE_STREAM } from '../../domain/removal/stream-metadata.
 import { systemEvent } from '../../domain/system-events.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { EventPipeline, ReadConsistency } from '../event-pipeline.ts';
+import type { EventPipeline, Importer, ReadConsistency } from '../event-pipeline.ts';
 import { eventsIn, streamBatches } from '../read/stream-reads.ts';
-import type { SystemStream } from './system-stream.ts';
+import type { SystemStream } from '../system/system-stream.ts';
 
 /**
  * Our revisions of `$ce-` and `$et-` lie above this number, unless the source has reached it. That
@@ -25,15 +25,14 @@ import type { SystemStream } from './system-stream.ts';
 const REVISION_BASE = 1_000_000_000;
 
 interface MoveParts {
-  readonly appends: Pick<EventPipeline, 'append'>;
+  readonly appendSequence: EventPipeline['appendSequence'];
   readonly reads: Pick<EventPipeline, 'readStream' | 'readAll'>;
   readonly follow: (streamId: string, fold: (event: RecordedEvent) => void) => SystemStream;
   readonly clock: Clock;
 }
 
-/** Whether only the importer of a move may make the append. */
-export function isOfMove({ isSequence, streams }: Append): boolean {
-  if (isSequence !== true) return false;
+/** Whether only the importer of a move may send the sequence. */
+export function isOfMove({ streams }: Sequence): boolean {
   return streams.some(
     ({ streamId, events }) => isMoveStream(streamId) || events.some((event) => event.sourcePosition !== undefined),
   );
@@ -82,31 +81,36 @@ export class Move {
     this.#onChange = listener;
   }
 
-  /** Like `EventPipeline.append`, for an append that {@link isOfMove}. */
-  async append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
-    const [first, ...others] = append.streams;
-    if (first?.streamId === MOVE_STREAM && others.length === 0) return this.#change(append, first, signal);
-    for (const [at, { streamId, events }] of append.streams.entries()) {
+  /** Like `EventPipeline.appendSequence`, for a sequence that {@link isOfMove}. */
+  async appendSequence(sequence: Sequence, signal: AbortSignal, importer?: Importer): Promise<readonly AppendResult[]> {
+    const [first, ...others] = sequence.streams;
+    if (first?.streamId === MOVE_STREAM && others.length === 0) return this.#change(sequence, first, signal, importer);
+    for (const [at, { streamId, events }] of sequence.streams.entries()) {
       if (streamId === MOVE_STREAM || (isMoveStream(streamId) && events.some(({ type }) => type !== MOVE_SAVED))) {
         throw invalidArgument(`appends[${at}].stream_id`, 'is reserved for the record of a move');
       }
     }
     if (this.#state?.importedEnd !== null) await this.stream.current(signal);
     if (this.#state?.importedEnd !== null) throw notMoving();
-    return this.#parts.appends.append(append, signal);
+    return this.#parts.appendSequence(sequence, signal, importer);
   }
 
-  async #change(append: Append, part: StreamAppend, signal: AbortSignal): Promise<readonly AppendResult[]> {
+  async #change(
+    sequence: Sequence,
+    part: StreamAppend,
+    signal: AbortSignal,
+    importer?: Importer,
+  ): Promise<readonly AppendResult[]> {
     const [event, ...others] = part.events;
     if ((event?.type !== MOVE_BEGUN && event?.type !== MOVE_COMPLETED) || others.length > 0) {
       throw invalidArgument('appends[0].events', 'do not change a move', `one ${MOVE_BEGUN} or ${MOVE_COMPLETED}`);
     }
     await this.stream.current(signal);
     const places = sourcePlaces(this.#parts.reads, signal);
-    const state = await (event.type === MOVE_BEGUN ? this.#begun(places, append.importer) : this.#completed(places));
+    const state = await (event.type === MOVE_BEGUN ? this.#begun(places, importer?.user) : this.#completed(places));
     const events = [systemEvent(event.id, event.type, Buffer.from(JSON.stringify(state)))];
     const streams = [{ streamId: MOVE_STREAM, expectedVersion: part.expectedVersion, events }];
-    const results = await this.#parts.appends.append({ ...append, streams }, signal);
+    const results = await this.#parts.appendSequence({ ...sequence, streams }, signal);
     for (const { lastRevision } of results) await this.stream.folded(lastRevision, signal);
     return results;
   }

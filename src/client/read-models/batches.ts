@@ -22,6 +22,8 @@ import type { ReadModelDefinition, Run } from './definition.ts';
 
 /** A batch takes no further event after this time, so that stops and upgrades need not wait. */
 const BATCH_MILLIS_MAX = 1_000;
+/** After an outage, batches grow by this factor with each commit, so that few time out again. */
+const REGROWTH = 1.05;
 
 interface Failure {
   readonly event: RecordedEvent;
@@ -50,6 +52,8 @@ export class Batches {
   /** The last position of a run that has failed, or -1. It is kept as long as a suspect is. */
   #singlyThrough = -1;
   #cannotRollBack = false;
+  /** An outage halves the batches, because it may be a timeout that their size has caused. */
+  #sizeMax = Infinity;
 
   constructor(parts: ReadModelParts, definition: ReadModelDefinition, claim: ReadModelClaim) {
     this.#parts = parts;
@@ -73,16 +77,17 @@ export class Batches {
     const { batchSize, skip, database } = this.#definition;
     let size = batchSize;
     for (let first = 0; first < events.length;) {
-      const batch = events.slice(first, first + size);
+      const batch = events.slice(first, first + Math.min(size, Math.floor(this.#sizeMax)));
       const attempt: Attempt = { count: 0, isCommitting: false, isInRun: false, skipped: [] };
       try {
         await asHandlerOf(this.#definition, () => this.#commit(batch, store, attempt, signal));
         first += attempt.count;
         size = Math.min(batchSize, size * 2);
+        this.#sizeMax *= REGROWTH;
       } catch (error) {
-        if (error instanceof Outage) this.#suspects.clear();
         const event = batch[attempt.count - 1];
-        if (event === undefined || error instanceof Outage) throw error;
+        if (error instanceof Outage) throw this.#noteOutage(error, attempt, event);
+        if (event === undefined) throw error;
         this.#parts.counts.failures += 1;
         const hasFailedBefore = this.#suspects.has(keyOf(event));
         const maySkip =
@@ -103,6 +108,15 @@ export class Batches {
         }
       }
     }
+  }
+
+  /** Returns the outage, with the event that was being handled, if it was the only one. */
+  #noteOutage(outage: Outage, { count, isCommitting }: Attempt, event: RecordedEvent | undefined): Outage {
+    this.#suspects.clear();
+    if (event === undefined) return outage;
+    this.#sizeMax = Math.ceil(count / 2);
+    if (count > 1 || isCommitting) return outage;
+    return new Outage(`${outage.message}; it was handling ${placeOf(event)}`, { cause: outage.cause });
   }
 
   /**
@@ -194,10 +208,13 @@ export class Batches {
   }
 
   #describe(verb: string, { event, error }: Failure): string {
-    const what = isNotice(event) ? 'the removal of events' : `event ${event.revision}`;
-    const place = `${what} of ${JSON.stringify(event.streamId)} (position ${event.position})`;
-    return `${this.#definition.title} ${verb} ${place}: ${errorMessage(error)}`;
+    return `${this.#definition.title} ${verb} ${placeOf(event)}: ${errorMessage(error)}`;
   }
+}
+
+function placeOf(event: RecordedEvent): string {
+  const what = isNotice(event) ? 'the removal of events' : `event ${event.revision}`;
+  return `${what} of ${JSON.stringify(event.streamId)} (position ${event.position})`;
 }
 
 /** After a restore, a position may belong to another event. */

@@ -55,7 +55,7 @@ export interface ReadModelMetrics extends Readonly<ReadModelCounts> {
   readonly lagPositions: number;
   readonly lagMillis: number;
   readonly skipped: number;
-  /** 1 if a failure has stopped the read model, and 0 otherwise. */
+  /** 1 if a failure has stopped the read model or this object's last run, and 0 otherwise. */
   readonly stopped: number;
 }
 
@@ -71,6 +71,8 @@ interface RunOptions extends Pick<CallOptions, 'signal'> {
 /** The poll asks again after this time, so that one lost answer does not hold up all calls. */
 const ANSWER_MILLIS_MAX = 10_000;
 const SILENT = new Error(`it did not answer within ${describeDuration(ANSWER_MILLIS_MAX)}`);
+/** By default, Prometheus gives up a whole scrape after 10 seconds. */
+const METRICS_MILLIS = 5_000;
 /** While the checkpoint is behind a known event, the poll asks the store only this often. */
 const RECHECK_MILLIS = 1_000;
 
@@ -93,6 +95,8 @@ export class ReadModel {
   #failure: string | undefined;
   /** While this object runs the read model, it tries a failed event again. */
   #runs = 0;
+  /** Why the last call of {@link metrics} could not measure the lag. It is empty if it could. */
+  #lagProblem = '';
 
   constructor(parts: ClientParts, definition: ReadModelDefinition) {
     let warned = '';
@@ -215,18 +219,24 @@ export class ReadModel {
   }
 
   /**
-   * Returns the lag, and what this object's runs have done. If the lag cannot be measured, it warns
-   * instead of rejecting, so that an outage does not hide the counts.
+   * Returns the lag, and what this object's runs have done. If the lag cannot be measured within
+   * the deadline, by default 5 seconds, it warns instead of rejecting, so that an outage does not
+   * hide the counts.
    */
   async metrics(options: CallOptions = {}): Promise<ReadModelMetrics> {
     checkOptions(options, CALL_KEYS);
-    const lag = await this.lag(options).catch((error: unknown) => {
+    const { deadlineMillis = Math.min(METRICS_MILLIS, this.#parts.deadlineMillis) } = options;
+    let problem = '';
+    const lag = await this.lag({ ...options, deadlineMillis }).catch((error: unknown) => {
       options.signal?.throwIfAborted();
-      this.#parts.warnOnce(`the lag of ${this.#definition.title} is unknown: ${errorMessage(error)}`);
+      problem = `the lag of ${this.#definition.title} is unknown: ${errorMessage(error)}`;
+      if (problem !== this.#lagProblem) this.#parts.warn(problem);
       return null;
     });
+    this.#lagProblem = problem;
     const { positions = NaN, millis = NaN, skipped = NaN } = lag ?? {};
-    const stopped = lag === null ? NaN : Number(lag.failure !== undefined);
+    const hasStopped = (this.#failure ?? lag?.failure) !== undefined;
+    const stopped = hasStopped || lag !== null ? Number(hasStopped) : NaN;
     return { lagPositions: positions, lagMillis: millis, skipped, stopped, ...this.#parts.counts };
   }
 

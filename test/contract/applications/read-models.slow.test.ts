@@ -262,3 +262,36 @@ it('is rebuilt by a handler that awaits the rebuild itself', async () => {
   await readModel.run({ signal: stop.signal });
   expect(steps).toEqual(['reset', 'handle', 'reset', 'handle']);
 });
+
+it('passes smaller batches while the database times out, and names an event that is too slow alone', async () => {
+  const store = await startTestStore();
+  onTestFinished(() => store.stop());
+  const warnings: string[] = [];
+  const client = new GraveyarClient(store.address, { onWarning: (message) => warnings.push(message) });
+  onTestFinished(() => client.close());
+  await client.append(
+    'in',
+    Array.from({ length: 25 }, () => ({ type: 'counted' })),
+  );
+  const db = new DatabaseSync(':memory:');
+  const timeout = new Error('timeout');
+  const readModel = client.typed<{ type: 'counted' }>().readModel({
+    name: 'slow',
+    database: { ...sqliteDatabase(db), isTransientError: (error) => error === timeout },
+    reset: (tx) => tx.exec('create table list (position integer)'),
+    handleBatch(events, tx) {
+      for (const { position } of events) tx.prepare('insert into list values (?)').run(position);
+      if (events.length > 7 || events.some(({ position }) => position === 20)) throw timeout;
+    },
+  });
+  const abort = new AbortController();
+  const running = readModel.run({ signal: abort.signal });
+  await eventually('the slow event', () => warnings.some((warning) => warning.endsWith('(position 20)')));
+  abort.abort();
+  await running;
+  const positions = db
+    .prepare('select position from list')
+    .all()
+    .map((row) => row['position']);
+  expect(positions).toEqual(Array.from({ length: 20 }, (_, position) => position));
+});

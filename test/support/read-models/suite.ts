@@ -290,6 +290,24 @@ export function readModelSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): voi
     await expect(readModel.metrics({ signal: abort.signal })).rejects.toBe(abort.signal.reason);
   });
 
+  it('reports a failed run that no checkpoint could keep, and each new cause of an unknown lag', async () => {
+    const { warnings, db, define } = await scene(1);
+    await define().run(ONCE);
+    const inner = db.open();
+    let isGone = false;
+    const database: ReadModelDatabase<Tx> = {
+      checkpoint: (name) => (isGone ? Promise.reject(new Error('gone')) : inner.checkpoint(name)),
+      transaction: () => Promise.reject(new Error('read-only')),
+      isTransientError: () => false,
+    };
+    const readModel = define({ database });
+    await expect(readModel.run()).rejects.toThrow('read-only');
+    for (isGone of [true, true, false, true]) {
+      expect(await readModel.metrics()).toMatchObject({ stopped: 1, lagMillis: isGone ? NaN : 0 });
+    }
+    expect(warnings.filter((warning) => warning.endsWith('gone'))).toHaveLength(2);
+  });
+
   it('takes only one of the two handlers', async () => {
     const { define, inBatches } = await scene(1);
     expect(() => inBatches([], { handle: (() => 0) as never })).toThrow(/options.handleBatch.*only one of them/);

@@ -20,7 +20,6 @@ export interface OperatorGauges {
   readonly conditions: () => readonly (ObjectRef & ClusterCondition)[];
 }
 
-/** The metrics of one operator. */
 export class OperatorMetrics implements ControllerObserver, ReconcileObserver, ListWatchObserver {
   readonly #registry = new MetricsRegistry();
   readonly #reconciles: Histogram<'outcome'>;

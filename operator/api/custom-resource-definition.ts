@@ -112,7 +112,6 @@ const COLUMNS = [
   },
 ];
 
-/** The complete definition. */
 export function customResourceDefinition(): Schema {
   return resourceDefinition({
     kind: KIND,

@@ -25,7 +25,6 @@ export interface ResourceKind {
   readonly subresources?: Schema;
 }
 
-/** The complete definition. */
 export function resourceDefinition({ kind, plural, rules, ...given }: ResourceKind): Schema {
   const openAPIV3Schema = {
     type: 'object',

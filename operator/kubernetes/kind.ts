@@ -14,7 +14,6 @@ export interface Kind<T extends KubernetesObject = KubernetesObject> {
   readonly type?: T;
 }
 
-/** A namespaced kind. */
 export function namespacedKind<T extends KubernetesObject>(apiVersion: string, kind: string, plural: string): Kind<T> {
   return { apiVersion, kind, plural, namespaced: true };
 }

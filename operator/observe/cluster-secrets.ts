@@ -43,7 +43,6 @@ export const CORRECTION_MILLIS = 5_000;
 /** The number of clusters whose Secrets are remembered. */
 export const CACHED_CLUSTERS_MAX = 1000;
 
-/** The Secrets of all clusters. */
 export class ClusterSecrets {
   readonly #api: KubernetesApi;
   readonly #clock: Clock;

@@ -47,7 +47,6 @@ export const RESTRICTED = {
 /** A flag and its value. The value is null for a flag that takes no value. */
 export type Flag = [string, string | number | null];
 
-/** The container of this member. */
 export function memberContainer(cluster: GraveyarCluster, member: string): Plain<V1Container> {
   const container = serverContainer(cluster, flags(cluster, member));
   return {

@@ -28,7 +28,6 @@ Examples:
   graveyar check /var/lib/graveyar --json
   graveyar check 'cql://10.0.0.1:9042/graveyar?datacenter=dc1'`;
 
-/** Adds the command. */
 export function addCheckCommand(program: Command, terminal: Terminal): void {
   program
     .command('check')

@@ -18,7 +18,6 @@ export interface CredentialFlags {
   readonly insecure?: boolean;
 }
 
-/** Adds the flags. */
 export function addCredentialFlags(command: Command): Command {
   return command
     .option(

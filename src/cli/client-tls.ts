@@ -44,7 +44,6 @@ interface Named {
   readonly path: string;
 }
 
-/** Adds the TLS flags. */
 export function addTlsFlags(command: Command): Command {
   return command
     .option(

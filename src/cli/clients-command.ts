@@ -17,7 +17,6 @@ const COLUMNS: readonly TextColumn[] = [
   ...['STREAM', 'CAUSE', 'OPEN CALLS', 'LIBRARY'].map((title) => ({ title })),
 ];
 
-/** Adds the command. */
 export function addClientsCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('clients')

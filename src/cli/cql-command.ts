@@ -23,7 +23,6 @@ Examples:
   graveyar cql init --cql-contact-points 10.0.0.1:9042 --cql-datacenter dc1 --cql-keyspace graveyar --create-keyspace 3
   graveyar cql check --cql-contact-points 10.0.0.1:9042 --cql-datacenter dc1 --cql-keyspace graveyar`;
 
-/** Adds the command. */
 export function addCqlCommand(program: Command, terminal: Terminal): void {
   const cql = program
     .command('cql')

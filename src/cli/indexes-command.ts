@@ -47,7 +47,6 @@ Examples:
 const POLL_MILLIS = 250;
 const STALL_MILLIS = 5 * 60_000;
 
-/** Adds the command. */
 export function addIndexesCommand(program: Command, terminal: Terminal): void {
   const parent = program
     .command('indexes')

@@ -43,7 +43,6 @@ Examples:
 On SIGTERM or SIGINT, or when its terminal is closed, the server finishes the calls in progress and exits with 0. A second SIGTERM
 or SIGINT ends it at once. It reads the TLS files again when they change, and on SIGHUP.`;
 
-/** Adds the command. */
 export function addServeCommand(program: Command, terminal: Terminal): void {
   const command = program.command('serve').description('run a server').addHelpText('after', HELP);
   for (const key of SETTING_KEYS) {

@@ -3,7 +3,7 @@
  * keeps running, so that it can report the reason and be healed.
  *
  * Invariant: a running member never leaves quarantine. A new member with a fresh copy of the data
- * replaces it. Must not know how that happens.
+ * replaces it.
  */
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { STUCK_CAUSES } from '../domain/stuck-member.ts';

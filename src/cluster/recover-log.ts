@@ -1,7 +1,6 @@
 /**
  * Recovers a member's log and state after the last process ended. Both are durable, but they are
- * not written in one step, so the log may have a snapshot that the state does not have yet. Must
- * not know who opens them.
+ * not written in one step, so the log may have a snapshot that the state does not have yet.
  */
 import { StoreError } from '../domain/errors.ts';
 import type { MemberInfo } from '../ports/cluster-admin.ts';

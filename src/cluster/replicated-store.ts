@@ -4,8 +4,7 @@
  *
  * Invariants: groups commit and apply in the order of the calls to `commit`. A call is answered
  * only after its entry is committed, and so durable on a majority. Decisions belong to an epoch: a
- * term in which this member leads. The first failure is final: every later call is rejected. Must
- * not know RocksDB or gRPC.
+ * term in which this member leads. The first failure is final: every later call is rejected.
  */
 import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import { notLeader, notServing, StoreError } from '../domain/errors.ts';

@@ -1,7 +1,6 @@
 /**
  * The transport port: carries messages, snapshots and introductions to other members.
- * `src/cluster/peer` and the simulator's in-memory network implement it. Must not know the wire
- * format.
+ * `src/cluster/peer` and the simulator's in-memory network implement it.
  *
  * Contract of an implementation: sending never blocks the caller and never throws. Queues are
  * bounded for each peer; a message that does not fit is dropped and reported with

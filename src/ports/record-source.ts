@@ -1,7 +1,6 @@
 /**
  * The ports by which a whole store moves, record by record: into a snapshot, or into a copy. They
- * carry what a store has for each position, including what its readers no longer see. Must not
- * know the engines.
+ * carry what a store has for each position, including what its readers no longer see.
  */
 import { assert } from '../lib/assert.ts';
 import type { ItemGroup } from '../record/group.ts';

@@ -1,6 +1,5 @@
 /**
- * The settings of a node, their defaults and their ranges. Must not know the defaults of the
- * product, which the caller chooses.
+ * The settings of a node, their defaults and their ranges.
  */
 import type { RaftStorage } from './log/storage.ts';
 

@@ -4,7 +4,7 @@
  * The contract is the order. Append tasks must become durable in the order in which they were
  * returned, and the responses of each are released only after that. The same holds for apply tasks.
  * There is no order between the two kinds, or relative to `messages`: entries to apply are always
- * already durable on this node. Must not know how the state changes.
+ * already durable on this node.
  */
 import type { Entry, HardState, Message, Snapshot } from './messages.ts';
 

@@ -1,6 +1,6 @@
 /**
  * What is left in a page of records that were removed for good. Layout: src/storage/FORMAT.md,
- * "Removed records". Must not know when a record is removed.
+ * "Removed records".
  *
  * A {@link RecordStub} keeps the place of a record, and the ids of its events as long as the stream
  * must recognize them. A {@link RemovedRange} keeps only how many positions there were, so that

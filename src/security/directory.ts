@@ -1,6 +1,6 @@
 /**
  * All users, roles and tokens, and the default ACL, in memory. The same on every member, because
- * each folds the same events. Must not know where the events come from.
+ * each folds the same events.
  */
 import type { AccessChange, StoredToken, StoredUser } from './access-events.ts';
 import type { Rights } from './decide.ts';

@@ -1,9 +1,8 @@
 /**
  * Per-user concurrency and rate limits on this member, so that a runaway client cannot starve
- * others. Must not know why a user does something. The leader limits appends, because it decides
- * them all. A user may take the allowance of one second at once. A larger append is accepted, and
- * later appends wait until the average is within the limit again. Otherwise a large event could
- * never be appended.
+ * others. The leader limits appends, because it decides them all. A user may take the allowance of
+ * one second at once. A larger append is accepted, and later appends wait until the average is
+ * within the limit again. Otherwise a large event could never be appended.
  */
 import type { AppendParts } from '../domain/append.ts';
 import { appendBytes } from '../domain/append-size.ts';

@@ -1,7 +1,6 @@
 /**
  * A store whose reads respect a memory budget: each chunk that a read returns is charged to the
- * budget until the next one is requested. All other methods are those of the wrapped store. Must
- * not know who reads.
+ * budget until the next one is requested. All other methods are those of the wrapped store.
  *
  * Invariant: all iterations together hold at most the budget's bytes plus one chunk for each fetch
  * in progress.

@@ -1,7 +1,6 @@
 /**
- * The port through which the API layer reports its calls. Metrics implement it. Must not know gRPC
- * libraries or Prometheus. Implementations must be fast and must not throw, because they run in
- * every call.
+ * The port through which the API layer reports its calls. Metrics implement it. Implementations
+ * must be fast and must not throw, because they run in every call.
  */
 
 /** Gets the start and the end of every call, and refused connections. */

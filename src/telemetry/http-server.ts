@@ -1,7 +1,6 @@
 /**
  * The HTTP server for monitoring: /metrics (Prometheus), /livez (the process is alive), /readyz (it
- * serves). It passes other paths on. Connections, request durations and sizes are limited. Must not
- * know what is measured.
+ * serves). It passes other paths on. Connections, request durations and sizes are limited.
  *
  * A connection that pipelines requests is closed, because one packet could ask for the metrics a
  * thousand times.

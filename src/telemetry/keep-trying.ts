@@ -1,7 +1,6 @@
 /**
  * The one way in which background tasks report failures, and the usual way to retry. No caller sees
- * their errors, so every failure is counted, and a lasting one stays in the log. Must not know the
- * tasks.
+ * their errors, so every failure is counted, and a lasting one stays in the log.
  */
 import { isCatchingUp, isStoreError } from '../domain/errors.ts';
 import { InvariantViolation } from '../lib/assert.ts';

@@ -1,6 +1,6 @@
 /**
  * The production logger, based on pino. It writes one JSON object per line for machines, or one
- * short line for people. Must not know what the fields mean.
+ * short line for people.
  */
 import { pino } from 'pino';
 import type { Logger as Pino } from 'pino';

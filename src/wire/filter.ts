@@ -87,7 +87,6 @@ export function fieldOf({ keys, value }: MetadataValue, path: string): QueryFiel
   return { key: keys, value };
 }
 
-/** Returns the message of a query. */
 export function queryMessage({ items }: Query): QueryMessage {
   return { items: items.map(itemMessage) };
 }

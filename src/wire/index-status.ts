@@ -8,7 +8,6 @@ import type { Index, IndexSource, IndexState } from './gen/graveyar/v1/indexes.t
 const SOURCES = ['category', 'event-id', 'data', 'metadata'] as const;
 const STATES = ['off', 'building', 'paused', 'ready'] as const;
 
-/** Returns the message. */
 export function indexMessage({ source, state, paths, types, ...rest }: IndexStatus): Index {
   return {
     ...rest,

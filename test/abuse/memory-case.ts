@@ -1,6 +1,6 @@
 /**
  * Cases that try to exhaust a server's memory: it runs with the memory limit of a container, while
- * an honest client appends. Must not know the attacks.
+ * an honest client appends.
  */
 import type { AbuseCase, AbuseContext, Verdict } from './abuse-case.ts';
 import { startHonestClient } from './honest-client.ts';

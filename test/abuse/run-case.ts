@@ -1,6 +1,5 @@
 /**
- * Runs a case within its deadline, and releases its resources however it ends. Must not know the
- * cases.
+ * Runs a case within its deadline, and releases its resources however it ends.
  */
 import { readdir } from 'node:fs/promises';
 import { SHORT_SECONDS } from './abuse-case.ts';

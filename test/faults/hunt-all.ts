@@ -1,6 +1,5 @@
 /**
- * Runs the hunt for each fault in a separate process, two at a time. Must not know how a fault is
- * planted or found.
+ * Runs the hunt for each fault in a separate process, two at a time.
  */
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

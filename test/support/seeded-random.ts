@@ -3,8 +3,7 @@
  * on every machine.
  *
  * In the simulation, only one part uses a stream, so a change in one part does not change the draws
- * of the others. {@link SeededRandom.fork} creates such streams. Must not know what the numbers are
- * for.
+ * of the others. {@link SeededRandom.fork} creates such streams.
  */
 import { hashText } from './hash.ts';
 

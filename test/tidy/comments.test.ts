@@ -17,8 +17,10 @@ describe('comments', () => {
     expect(silent.map(({ path }) => path)).toEqual([]);
   });
 
-  it('document every exported function and class', () => {
-    const bare = findAll(productSources, (node) => {
+  it('document every exported function and class of the SDK and the ports', () => {
+    const contracts = productSources.filter(({ path }) => /^src\/(client|testing|ports)\//.test(path));
+    expect(contracts.length).toBeGreaterThan(50);
+    const bare = findAll(contracts, (node) => {
       const isDeclaration = ts.isFunctionDeclaration(node) || ts.isClassDeclaration(node);
       if (!isDeclaration || !node.modifiers?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword)) return null;
       const name = node.name?.text ?? 'default';

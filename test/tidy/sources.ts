@@ -1,6 +1,6 @@
 /**
  * The project's files and the syntax trees of its TypeScript, read once for all tidy tests that
- * share a worker. Must not know any rule.
+ * share a worker.
  */
 import type ts from 'typescript-6';
 import { listFiles } from '../tooling/source-tree.ts';

@@ -30,7 +30,6 @@ export function columnsWith(own: readonly object[]): readonly object[] {
   ];
 }
 
-/** The complete definition. */
 export function userDefinition(): Schema {
   return resourceDefinition({
     kind: USER_KIND,

@@ -31,7 +31,6 @@ interface ResetFlags {
   readonly cql?: boolean;
 }
 
-/** Adds the command to `graveyar users`. */
 export function addResetAdminCommand(users: Command, terminal: Terminal): void {
   users
     .command('reset-admin <data-directory>')

@@ -44,7 +44,6 @@ Examples:
   graveyar roles set-default-acl '{"$userStreamAcl":{"$r":"$all","$w":"sales","$d":[],"$mr":[],"$mw":[]}}'
   graveyar roles set-default-acl --view '$all' '{"$acl":{"$r":"projector"}}'`;
 
-/** Adds the command and its subcommands. */
 export function addRolesCommand(program: Command, terminal: Terminal): void {
   const roles = program.command('roles').description('list and change roles').addHelpText('after', HELP);
   runsAccess(

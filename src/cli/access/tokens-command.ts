@@ -14,7 +14,6 @@ Examples:
   graveyar tokens list
   graveyar tokens revoke 5f0c1be2a9d34471`;
 
-/** Adds the command and its subcommands. */
 export function addTokensCommand(program: Command, terminal: Terminal): void {
   const tokens = program.command('tokens').description('list, create and revoke tokens').addHelpText('after', HELP);
   runsAccess(tokens.command('list').description('list the valid tokens'), terminal, async (client) =>

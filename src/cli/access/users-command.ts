@@ -24,7 +24,6 @@ Examples:
   graveyar users remove ann
   GRAVEYAR_USERNAME=ann GRAVEYAR_PASSWORD="$(cat ann.txt)" graveyar users change-password --password-file -`;
 
-/** Adds the command and its subcommands. */
 export function addUsersCommand(program: Command, terminal: Terminal): void {
   const users = program.command('users').description('list and change users').addHelpText('after', HELP);
   runsAccess(users.command('list').description('list the users and their roles'), terminal, async (client) =>

@@ -43,7 +43,6 @@ interface CreateFlags extends ServerFlags, KeyFlags {
   readonly rate?: number;
 }
 
-/** Adds the command. */
 export function addCreateCommand(backup: Command, terminal: Terminal): void {
   const command = backup
     .command('create')

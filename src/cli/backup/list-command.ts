@@ -43,7 +43,6 @@ interface Listed {
   readonly restorable: readonly { from: number; to: number; fromTime: string; toTime: string }[] | null;
 }
 
-/** Adds the command. */
 export function addListCommand(backup: Command, terminal: Terminal): void {
   addLineagesFlags(
     backup.command('list').description('show the archives of a target, and the points in time that each can restore'),

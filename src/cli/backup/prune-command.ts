@@ -26,7 +26,6 @@ interface PruneFlags extends LineagesFlags {
   readonly keep: number;
 }
 
-/** Adds the command. */
 export function addPruneCommand(backup: Command, terminal: Terminal): void {
   addLineagesFlags(backup.command('prune').description('free the space that only restores to old points in time need'))
     .requiredOption(

@@ -22,7 +22,6 @@ interface RetireFlags extends ArchiveFlags {
   readonly yes?: boolean;
 }
 
-/** Adds the command. */
 export function addRetireCommand(backup: Command, terminal: Terminal): void {
   const command = backup
     .command('retire')

@@ -20,7 +20,6 @@ interface Verified extends VerifyReport {
   readonly lineages: readonly (VerifyReport & { readonly lineage: string })[];
 }
 
-/** Adds the command. */
 export function addVerifyCommand(backup: Command, terminal: Terminal): void {
   addLineagesFlags(
     backup.command('verify').description('read an archive, and find missing, truncated and altered files'),

@@ -86,7 +86,6 @@ Examples:
   graveyar bench --workload append --workload read-all
   graveyar bench --address 127.0.0.1:4000`;
 
-/** Adds the command. */
 export function addBenchCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('bench')

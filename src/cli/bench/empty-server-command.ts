@@ -9,7 +9,6 @@ import { EMPTY_SERVER_COMMAND, EMPTY_SERVER_READY } from './bench-command.ts';
 
 const HOST = '127.0.0.1';
 
-/** Adds the command. */
 export function addEmptyServerCommand(program: Command, terminal: Terminal): void {
   program.command(EMPTY_SERVER_COMMAND, { hidden: true }).action(async () => {
     const { startEmptyServer } = await import('./empty-server.ts');

@@ -27,7 +27,6 @@ Examples:
   graveyar certs create new-certs --trust certs --member a=10.0.0.1 --member b=10.0.0.2 --member c=10.0.0.3
   graveyar certs show`;
 
-/** Adds the command and its subcommands. */
 export function addCertsCommand(program: Command, terminal: Terminal): void {
   const certs = program.command('certs').description('create and show TLS certificates').addHelpText('after', HELP);
   certs

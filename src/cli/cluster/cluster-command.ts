@@ -46,7 +46,6 @@ Examples:
   graveyar cluster add-learner 10.0.0.4:4002 && graveyar cluster promote node-4
   graveyar cluster replace node-2 node-4`;
 
-/** Adds the command and its subcommands. */
 export function addClusterCommand(program: Command, terminal: Terminal): void {
   const cluster = program.command('cluster').description('show and change the members of a cluster');
   cluster.addHelpText('after', HELP);

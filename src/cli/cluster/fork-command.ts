@@ -40,7 +40,6 @@ interface ForkFlags {
   readonly json?: boolean;
 }
 
-/** Adds the command to `graveyar cluster`. */
 export function addForkCommand(cluster: Command, terminal: Terminal): void {
   cluster
     .command('fork <data-directory...>')

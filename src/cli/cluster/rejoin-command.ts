@@ -40,7 +40,6 @@ interface RejoinFlags extends ServerFlags {
   readonly wait?: number;
 }
 
-/** Adds the command to `graveyar cluster`. */
 export function addRejoinCommand(cluster: Command, terminal: Terminal): void {
   const command = cluster
     .command('rejoin <member>')

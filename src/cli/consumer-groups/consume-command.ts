@@ -41,7 +41,6 @@ Examples:
   graveyar consume mailer --exec './send-mail.sh' --concurrency 4
   graveyar consume mailer --limit 10 --json`;
 
-/** Adds the command. */
 export function addConsumeCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('consume')

@@ -65,7 +65,6 @@ graveyar consume delivers the events of a consumer group.`;
 /** How often `--watch` asks. */
 const WATCH_MILLIS = 1_000;
 
-/** Adds the command. */
 export function addGroupsCommand(program: Command, terminal: Terminal): void {
   const groups = program
     .command('groups')

@@ -37,7 +37,6 @@ const NEEDS_SELECTION = 'pass either --all, or a selection: --id, --before, --st
 const NOTHING_REPLAYED =
   'note: a held event stays parked until you also select the failed event before it; see "graveyar groups parked"\n';
 
-/** Adds the commands to `graveyar groups`. */
 export function addParkedCommands(groups: Command, terminal: Terminal): void {
   addParkedFlags(groups.command('parked').description('list the parked events of a consumer group').argument('<name>'))
     .option('--summary', 'count the events by their reasons')

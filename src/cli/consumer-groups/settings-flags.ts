@@ -32,7 +32,6 @@ export interface SettingsFlags {
   readonly dueOffset?: number;
 }
 
-/** Adds the flags. */
 export function addSettingsFlags(command: Command): Command {
   return command
     .addOption(

@@ -31,7 +31,6 @@ const SWITCHES = [
 const OTHER_NUMBERS =
   '--after takes a position of `graveyar read`, not of a KurrentDB client: subtract 1 from that, or use --to-time after a move, restore, copy or fork';
 
-/** Adds the commands to `graveyar groups`. */
 export function addSteeringCommands(groups: Command, terminal: Terminal): void {
   addServerFlags(groups.command('seek').description('repeat or skip events of a consumer group').argument('<name>'))
     .option(

@@ -49,7 +49,6 @@ export function addWebhookFlags(command: Command): Command {
     );
 }
 
-/** Adds the command. */
 export function addWebhookCommand(groups: Command, terminal: Terminal): void {
   const command = groups
     .command('webhook')

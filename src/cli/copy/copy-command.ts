@@ -35,7 +35,6 @@ interface CopyFlags {
   readonly json?: boolean;
 }
 
-/** Adds the command. */
 export function addCopyCommand(program: Command, terminal: Terminal): void {
   program
     .command('copy')

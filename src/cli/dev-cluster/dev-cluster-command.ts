@@ -39,7 +39,6 @@ const MEMBERS_MAX = 7;
 const PORT_STEP = 10;
 const RESTART_MILLIS = 1_000;
 
-/** Adds the command. */
 export function addDevClusterCommand(program: Command, terminal: Terminal): void {
   program
     .command('dev-cluster')

@@ -42,7 +42,6 @@ Examples:
   graveyar append notes --type note --data @note.txt
   graveyar append orders-1 --expect none < events.ndjson`;
 
-/** Adds the command. */
 export function addAppendCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('append')

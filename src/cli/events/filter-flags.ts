@@ -31,7 +31,6 @@ export const TEXT_FLAGS = [
   ['typeRegex', 'type-regex'],
 ] as const;
 
-/** Adds the flags. */
 export function addFilterFlags(command: Command): Command {
   return command
     .option(

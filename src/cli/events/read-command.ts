@@ -41,7 +41,6 @@ Examples:
   graveyar read --all --where 'amount>=100' --count
   graveyar read --all --stream-prefix orders- --json | jq .data`;
 
-/** Adds the command. */
 export function addReadCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('read')

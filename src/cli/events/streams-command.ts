@@ -26,7 +26,6 @@ Examples:
   graveyar streams --prefix orders- --limit 20
   graveyar streams --all --json | jq -r .stream`;
 
-/** Adds the command. */
 export function addStreamsCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('streams')

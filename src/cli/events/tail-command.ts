@@ -32,7 +32,6 @@ Examples:
   graveyar tail --stream-prefix orders- --limit 10
   graveyar tail --stream-prefix payments- --text declined`;
 
-/** Adds the command. */
 export function addTailCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('tail')

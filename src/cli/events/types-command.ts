@@ -19,7 +19,6 @@ Examples:
   graveyar types
   graveyar types --stream-prefix orders- --json | jq -r .type`;
 
-/** Adds the command. */
 export function addTypesCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('types')

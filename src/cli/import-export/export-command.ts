@@ -84,7 +84,6 @@ Examples:
   graveyar export events --format parquet
   graveyar export events --format parquet --archive s3://backups/shop`;
 
-/** Adds the command. */
 export function addExportCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('export')

@@ -88,7 +88,6 @@ Examples:
   graveyar import quakes.geojson --array features --column stream=id --add-stream-prefix quake- --data-from row
   graveyar import events.ndjson --keep-times --address new-store:4000`;
 
-/** Adds the command. */
 export function addImportCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('import')

@@ -64,7 +64,6 @@ const YES = 'do not ask for confirmation';
 const EVERYTHING = 'states, results and emitted events';
 const POLL_MILLIS = 250;
 
-/** Adds the command. */
 export function addProjectionsCommand(program: Command, terminal: Terminal): void {
   const parent = program
     .command('projections')

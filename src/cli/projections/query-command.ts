@@ -54,7 +54,6 @@ Examples:
   graveyar query balances.ts --to-time 2026-01-01T00:00:00Z | jq 'select(.result.balance < 0)'
   echo 'fromCategory("orders").when({ $init: () => 0, $any: (count) => count + 1 })' | graveyar query -`;
 
-/** Adds the command. */
 export function addQueryCommand(program: Command, terminal: Terminal): void {
   const command = program
     .command('query')

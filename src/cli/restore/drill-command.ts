@@ -57,7 +57,6 @@ interface DrillReport {
   readonly problems: readonly string[];
 }
 
-/** Adds the command to `graveyar backup`. */
 export function addDrillCommand(backup: Command, terminal: Terminal): void {
   const command = addArchiveFlags(backup.command('drill')).description(
     'test a restore, and compare the result with the running store',

@@ -42,7 +42,6 @@ interface ExtractFlags extends ArchiveFlags {
   readonly oldAcls?: boolean;
 }
 
-/** Adds the command to `graveyar backup`. */
 export function addExtractCommand(backup: Command, terminal: Terminal): void {
   const command = addArchiveFlags(backup.command('extract [stream...]'))
     .description('write streams as they were, or what they have lost, in the format of import')

@@ -53,7 +53,6 @@ interface RestoreFlags extends ArchiveFlags {
   readonly ifArchiveExists?: boolean;
 }
 
-/** Adds the command to `graveyar backup`. */
 export function addRestoreCommand(backup: Command, terminal: Terminal): void {
   const command = addArchiveFlags(backup.command('restore'))
     .description('make a new store from an archive, up to a point in time')

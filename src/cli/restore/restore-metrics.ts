@@ -20,7 +20,6 @@ import { createPinoLogger } from '../../telemetry/pino-logger.ts';
 export const SILENCE_MILLIS = 300_000;
 const BLOCK_BYTES = 512;
 
-/** The metrics of one restore. */
 export class RestoreMetrics {
   readonly #registry = new Registry();
   readonly #clock: Clock;

@@ -35,7 +35,6 @@ interface Flags extends ServerFlags, SelectorFlags, FieldFlags, WaitFlags {
 
 type Request = Flags & { readonly requestedBy: string };
 
-/** Adds the command. */
 export function addEraseCommand(program: Command, terminal: Terminal): void {
   const command = addServerFlags(
     program.command('erase').description('erase the events of a person or a tenant for good'),

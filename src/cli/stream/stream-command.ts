@@ -60,7 +60,6 @@ be read or appended to again. Removed events cannot be restored. Erased events k
 their content is gone from every reader at once, and from every disk when --wait ends. The files of a CQL database keep
 it until they are compacted.`;
 
-/** Adds the command. */
 export function addStreamCommand(program: Command, terminal: Terminal): void {
   const stream = program
     .command('stream')

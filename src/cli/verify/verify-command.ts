@@ -23,7 +23,6 @@ To check the files of an archive, use "graveyar backup verify".
 Example:
   graveyar verify --address db-1,db-2,db-3 --duration 10min --max-pause 15s`;
 
-/** Adds the command. */
 export function addVerifyCommand(program: Command, terminal: Terminal): void {
   const duration = (flag: string, help: string, text: string): Option =>
     new Option(`${flag} <duration>`, help).argParser(durationArgument).default(durationArgument(text), text);

@@ -1,7 +1,6 @@
 /**
  * Holds the unanswered requests of a streaming call. The requests in flight come first, and those
- * that wait for the window follow. This file must not depend on calls, or on what the requests
- * mean.
+ * that wait for the window follow.
  *
  * Invariant: correlation ids increase by one from request to request, and requests are sent in that
  * order.

@@ -2,8 +2,7 @@
  * Decides on the leader whether there is room for appends: on its own disk, and on those of a
  * majority. Also tells when another member should lead because of its disk.
  *
- * Invariant: an append is refused before it is in the log, so that nothing is done. Must not know
- * how the space is measured.
+ * Invariant: an append is refused before it is in the log, so that nothing is done.
  *
  * The check is part of deciding an append, so a retry of a stored append still succeeds.
  */

@@ -1,6 +1,6 @@
 /**
  * How much free space a member keeps on its disk, and what it may still do with the space that is
- * left. Pure. Must not know how space is measured.
+ * left. Pure.
  */
 import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import { MiB } from '../../lib/sizes.ts';

@@ -4,7 +4,7 @@
  *
  * Invariants: the reserve file is deleted before the disk counts as full, and is written again only
  * when there is room for it beyond the reserve. One measurement at a time. A disk that cannot be
- * measured keeps its last level. Must not know what the levels mean for the member.
+ * measured keeps its last level.
  */
 import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import { delay } from '../../lib/clock.ts';

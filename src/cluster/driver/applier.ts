@@ -10,7 +10,6 @@
  * Invariants: one write to the state at a time. `appliedIndex` and `appliedEnd` move, and listeners
  * are called, in the same turn. A configuration change is decided after everything before it is
  * applied, and is written atomically with its index. The core limits how many entries wait here.
- * Must not know where entries come from.
  */
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';

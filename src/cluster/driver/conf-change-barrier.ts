@@ -1,10 +1,10 @@
 /**
- * The barrier after a configuration change: a no-op entry that the leader commits after each
- * change it applies. When it is committed, a majority of the new configuration has the change on
- * disk as committed, so that it survives power loss of the remaining members, even when the disk of
- * a removed member is gone. (The commit index goes to disk with later entries. Without the barrier,
+ * The barrier after a configuration change: a no-op entry that the leader commits after each change
+ * it applies. When it is committed, a majority of the new configuration has the change on disk as
+ * committed, so that it survives power loss of the remaining members, even when the disk of a
+ * removed member is gone. (The commit index goes to disk with later entries. Without the barrier,
  * the last member of a cluster that shrank from two to one could restart in the old configuration,
- * and wait forever for the removed one.) Must not know what a change contains.
+ * and wait forever for the removed one.)
  */
 import type { RawNode } from '../../raft/raw-node.ts';
 import { NO_DATA } from '../../raft/messages.ts';

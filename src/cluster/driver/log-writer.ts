@@ -4,7 +4,7 @@
  *
  * Invariants: tasks complete in the order in which they arrived, each when it and all earlier ones
  * are durable. A task that only moves the commit index causes no write, because losing it does no
- * harm: its hard state is written with the next task. Must not know the core.
+ * harm: its hard state is written with the next task.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { HardState } from '../../raft/messages.ts';

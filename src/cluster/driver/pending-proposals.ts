@@ -3,7 +3,7 @@
  *
  * The index and term of its entry identify a proposal. While this member leads in that term, a
  * commit index at or above the entry means that it is committed. Afterwards only the entry that is
- * committed at that index decides. Must not know the core.
+ * committed at that index decides.
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { Entry } from '../../raft/messages.ts';

@@ -2,7 +2,7 @@
  * The driver of one member's Raft core: everything that the rest of the member may read from the
  * core and ask of it. `ready-loop.ts` handles the core's outputs.
  *
- * Invariant: a member with a stalled disk starts no election. Must not know events or gRPC.
+ * Invariant: a member with a stalled disk starts no election.
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { ConfChange } from '../../raft/conf-change/conf-change.ts';

@@ -3,9 +3,9 @@
  * share.
  *
  * Invariants: a read is answered by any round that began after the read arrived, however late the
- * answer comes, and by no other. The next round begins when the newest is answered, after a tick
- * if new reads wait, and after some ticks or a change of the leader, because messages get lost.
- * Reads are bounded by their callers' deadlines and by `READS_MAX`. Must not know what is read.
+ * answer comes, and by no other. The next round begins when the newest is answered, after a tick if
+ * new reads wait, and after some ticks or a change of the leader, because messages get lost. Reads
+ * are bounded by their callers' deadlines and by `READS_MAX`.
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { ReadState } from '../../raft/ready.ts';

@@ -17,7 +17,7 @@
  * Invariants: the core is used from one place at a time; responses are released in the order of
  * their tasks; a configuration takes effect here when its entry is applied, and the listener is
  * notified before later entries are applied. After `stop`, or a failure, nothing is stepped or
- * sent. Must not know events or gRPC.
+ * sent.
  */
 import { assert } from '../../lib/assert.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';

@@ -2,7 +2,7 @@
  * Knows who leads, and lets callers wait until this member may decide or another leader is known.
  * All waiting for changes of the driver happens here.
  *
- * Invariant: a wait ends by an answer, its deadline or an abort. Must not know what is decided.
+ * Invariant: a wait ends by an answer, its deadline or an abort.
  */
 import { notLeader } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -1,5 +1,5 @@
 /**
- * Transfers leadership, in bounded time. Must not know why.
+ * Transfers leadership, in bounded time.
  */
 import { membershipRefused } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';

@@ -3,7 +3,7 @@
  * to join. They are part of the configuration, so that every member has them and no leader change
  * loses them. Must never be logged or shown.
  *
- * Pure: decides about invitations, and must not know how the configuration changes.
+ * Pure: decides about invitations.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import * as z from 'zod';
@@ -75,7 +75,6 @@ const TOKEN_PREFIX = 'graveyar-join-';
 /** Limit on invitations that have not expired, including used ones. */
 export const INVITATIONS_MAX = 100;
 
-/** A key for a new cluster. */
 export function newClusterKey(): string {
   return randomBytes(KEY_BYTES).toString('base64url');
 }

@@ -1,6 +1,6 @@
 /**
  * Makes configuration changes: proposes one, then waits until it is in force and survives power
- * loss. Must not know which changes make sense.
+ * loss.
  */
 import { membershipRefused, notLeader, notServing, StoreError } from '../../domain/errors.ts';
 import type { ConfChangeSingle } from '../../raft/conf-change/conf-change.ts';

@@ -1,6 +1,6 @@
 /**
  * The configuration of a cluster, as it is stored with the state: the Raft role, name and addresses
- * of each member. Knows the encoding. Must not know how it changes the core.
+ * of each member.
  *
  * Format: JSON with a version, because it is small and rare, and people read it when something goes
  * wrong. Decoding is strict.

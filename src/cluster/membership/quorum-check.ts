@@ -1,7 +1,6 @@
 /**
  * Rejects a removal that would leave the cluster without a quorum: nothing could be appended then,
- * and the removal could not be undone. A voter that does not answer may be removed. Must not know
- * how a change is made.
+ * and the removal could not be undone. A voter that does not answer may be removed.
  *
  * The check cannot be overridden: without a quorum, the removal could not be committed anyway.
  */

@@ -4,7 +4,7 @@
  * Invariants: one change at a time, checked against the configuration that is applied here. An
  * operation resolves when its effect is applied here, no joint configuration is in force, and the
  * change survives power loss of the remaining members, so that the disk of a removed member may be
- * deleted. An operation that has already taken effect does nothing. Must not know gRPC.
+ * deleted. An operation that has already taken effect does nothing.
  */
 import { inOtherCluster, membershipRefused, notLeader } from '../../domain/errors.ts';
 import { SEEDING } from '../../domain/stuck-member.ts';

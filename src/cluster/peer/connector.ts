@@ -1,6 +1,6 @@
 /**
  * Opens connections to other members and greets them. Offers the cluster's key to a member that
- * does not have it yet. Must not know what is sent afterwards.
+ * does not have it yet.
  */
 import type { Socket } from 'node:net';
 import { withSubcode } from '../../domain/subcode.ts';

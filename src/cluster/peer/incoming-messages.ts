@@ -1,6 +1,5 @@
 /**
- * Receives the Raft messages of one member, in the order in which they were sent. Must not know
- * what they mean.
+ * Receives the Raft messages of one member, in the order in which they were sent.
  */
 import type { MessageReceiver } from '../transport.ts';
 import type { FrameConnection } from './frames/frame-connection.ts';

@@ -1,6 +1,6 @@
 /**
  * One stream of messages to one member: connects, sends messages in order and in batches, and
- * reconnects when the connection breaks. Must not know what messages mean.
+ * reconnects when the connection breaks.
  *
  * Invariants: nothing is sent before the intended member has accepted the greeting. Never throws,
  * never blocks. At most `WRITES_IN_FLIGHT` batches are handed to the operating system at a time;

@@ -2,7 +2,7 @@
  * The store of a sole voter that has no disk space to start: it serves reads, and refuses appends.
  *
  * Invariant: the state contains every entry of the log and never changes, so every read is
- * linearizable. Must not know Raft.
+ * linearizable.
  */
 import type { DecisionFacts, DecisionNeed } from '../../domain/append.ts';
 import type { StoreError } from '../../domain/errors.ts';

@@ -1,6 +1,5 @@
 /**
- * The message that members exchange to attest each other, and its encoding. Must not know how it is
- * judged.
+ * The message that members exchange to attest each other, and its encoding.
  *
  * Format: JSON, because the message is small and rare. Unknown fields are ignored, so that later
  * versions can add some. The defaults let a member that is too old get as far as its refusal.

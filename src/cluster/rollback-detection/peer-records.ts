@@ -5,7 +5,7 @@
  *
  * Invariants: a start is durable before any member is told that it is remembered. Acknowledged
  * places are exact in memory, and a few seconds old on disk. A damaged file tells nothing, because
- * one record is enough to quarantine a member. Must not know how the records are judged.
+ * one record is enough to quarantine a member.
  */
 import * as z from 'zod';
 import { FEATURE_LEVEL_MIN, FIRST_LEVEL } from '../../domain/feature-level.ts';

@@ -1,6 +1,6 @@
 /**
  * Decides when this member may take part in Raft after its start, from what the other members
- * answer. Must not know how they are asked.
+ * answer.
  *
  * The README.md in this folder explains why this is safe.
  */

@@ -2,8 +2,7 @@
  * Sends a snapshot: its message, and the records that the receiver lacks. The records are read from
  * the live state: events never change and positions are dense, so no snapshot of the storage engine
  * is needed. Records below the snapshot's end that were removed since then are sent as removed. So
- * each chunk names the entry that the receiver must apply to be consistent. Must not know how a
- * snapshot is received.
+ * each chunk names the entry that the receiver must apply to be consistent.
  */
 import { assert } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';

@@ -1,5 +1,5 @@
 /**
- * What all calls of a server share, and the set of live calls. Must not know single methods.
+ * What all calls of a server share, and the set of live calls.
  *
  * Invariant: a call is live from its arrival to its end; an idle server has no live calls.
  */

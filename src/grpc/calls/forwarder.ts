@@ -1,7 +1,6 @@
 /**
  * Forwards calls to the leader, without decoding them: over one hop, and within the caller's
- * deadline. While no leader is known, it waits for a bounded time. Must not know what the calls
- * mean.
+ * deadline. While no leader is known, it waits for a bounded time.
  *
  * Invariants: a call that was forwarded to this member is never forwarded again; a call that is not
  * repeatable is retried only when nothing was done.

@@ -43,7 +43,6 @@ const channelOptions: ChannelOptions = {
   'grpc.use_local_subchannel_pool': 1,
 };
 
-/** The connections. */
 export class LeaderConnections {
   /** What to try, in order. Null: a connection without TLS. */
   readonly #ways: readonly (TlsSource | null)[];

@@ -1,5 +1,5 @@
 /**
- * Begins the calls of methods, within the server's call slots. Must not know what methods do.
+ * Begins the calls of methods, within the server's call slots.
  */
 import { SharedLimitError } from '../../domain/shared-limit.ts';
 import { TurnMemo } from '../../lib/collections/turn-memo.ts';

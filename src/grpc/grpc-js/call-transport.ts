@@ -1,7 +1,7 @@
 /**
  * Turns sockets into calls: TLS, HTTP/2 and grpc-js, with the guards that belong to them. It runs
- * on the main thread, or else in each worker. Must not know what calls do. It gets its sockets from
- * our own listener, because grpc-js neither limits connections nor reports the bound address.
+ * on the main thread, or else in each worker. It gets its sockets from our own listener, because
+ * grpc-js neither limits connections nor reports the bound address.
  */
 import type { Socket } from 'node:net';
 import { Server } from '@grpc/grpc-js';

@@ -1,6 +1,6 @@
 /**
  * Answers the requests on a client port that are not gRPC calls. They arrive over HTTP/1.1, or over
- * HTTP/2 from programs such as curl, which prefer it with TLS. Must not know what the answers mean.
+ * HTTP/2 from programs such as curl, which prefer it with TLS.
  *
  * Invariant: an HTTP/1.1 connection gets one answer, and lasts at most {@link HTTP_MILLIS}.
  */

@@ -1,6 +1,6 @@
 /**
  * Opens the HTTP/2 sessions of grpc-js. The library would create them with Node's limit on resets,
- * for which it has no option, and would close them without saying why. Must not know calls.
+ * for which it has no option, and would close them without saying why.
  *
  * Invariant: a session that this side closes is reported with the reason, unless the server stops.
  */

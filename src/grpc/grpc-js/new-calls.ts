@@ -1,7 +1,7 @@
 /**
  * Receives the HTTP/2 streams of new calls before grpc-js does, because most of the cost of a new
  * call is the library's own work. The library has no hook for this: its interceptors see a call
- * only after that work. Must not know methods.
+ * only after that work.
  */
 import type { ServerHttp2Stream } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';

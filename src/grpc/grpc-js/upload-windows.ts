@@ -1,7 +1,6 @@
 /**
  * Gives a wide HTTP/2 window to connections that upload a lot. With the default of 64 KiB, a client
- * waits for the server after every 200 small appends, so groups stay small. Must not know methods.
- * Source: RFC 9113, 6.9.
+ * waits for the server after every 200 small appends, so groups stay small. Source: RFC 9113, 6.9.
  *
  * Node can only set one window for all streams of a connection, and buffers a whole window for each
  * stream that is not read. So the window shrinks again when too many streams have unread data.

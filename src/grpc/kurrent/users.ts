@@ -31,7 +31,6 @@ const target = ({ name }: { readonly name: string }): string => clip(name);
 const rolesOf = (groups: readonly string[]): string[] => groups.map((group) => ROLES.get(group) ?? group);
 const userOf = ({ admitted }: ServedCall): string | null => admitted?.caller?.user ?? null;
 
-/** Creates the calls of each method. */
 export function userMethods(access: AccessControl): Record<keyof typeof UsersService, CallFactory> {
   const { accounts } = access;
   const setting = (change: (account: Account) => UserChange): CallFactory =>

@@ -29,7 +29,6 @@ const DAY_MILLIS = 24 * 3600 * 1000;
 const TOKEN_MILLIS = 90 * DAY_MILLIS;
 export const TOKEN_MAX_MILLIS = 3650 * DAY_MILLIS;
 
-/** Creates the calls of each method. */
 export function accessMethods(
   access: AccessControl,
   forwarder: Forwarder | null,

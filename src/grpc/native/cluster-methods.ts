@@ -43,7 +43,6 @@ export interface ServedCluster extends ErasingParts {
   readonly readiness?: { readonly notReady: string | null } | undefined;
 }
 
-/** Creates the calls of each method. */
 export function clusterMethods(
   cluster: ServedCluster,
   pipeline: EventPipeline,

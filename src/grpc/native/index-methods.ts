@@ -16,7 +16,6 @@ import type { ServedCluster } from './cluster-methods.ts';
 
 type Key = keyof typeof wire.IndexesService;
 
-/** Creates the calls of each method. */
 export function indexMethods(catalog: IndexCatalog, cluster: ServedCluster | null): Record<Key, CallFactory> {
   const atLeader = bindService(wire.IndexesService, cluster?.forwarder ?? null);
   return {

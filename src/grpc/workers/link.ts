@@ -1,7 +1,6 @@
 /**
  * Calls methods of an object in another thread, without results. The calls of one turn of the event
- * loop travel in one message: a message costs 20 µs, a call in it well under 1 µs. Must not know
- * what the calls mean.
+ * loop travel in one message: a message costs 20 µs, a call in it well under 1 µs.
  *
  * Invariants: calls arrive in order. Bytes are copied when the call is made, and again when it
  * arrives, so keeping them does not keep the batch.

@@ -1,7 +1,6 @@
 /**
  * One call in a worker. It passes the events of grpc-js to the main thread, and does what the main
- * thread says. It also validates canonical appends. Its counterpart is `relayed-call.ts`. Must not
- * know the pipeline.
+ * thread says. It also validates canonical appends. Its counterpart is `relayed-call.ts`.
  *
  * Invariant: after the main thread has asked for a message, the worker reads at most
  * {@link READ_AHEAD_BYTES} and one message more.

@@ -48,7 +48,6 @@ export class TlsFileError extends Error {
   }
 }
 
-/** The files. */
 export class TlsFiles {
   /** For clients that connect. */
   readonly forClients: TlsSource;

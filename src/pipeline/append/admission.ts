@@ -3,7 +3,7 @@
  *
  * Invariants: the queue holds at most `appendsMax` appends and `bytesMax` bytes (an empty lane
  * accepts one append of any legal size); large appends never fill it; no append waits longer than
- * `waitMillisMax`; an abandoned append leaves the queue at once. Must not know the later stages.
+ * `waitMillisMax`; an abandoned append leaves the queue at once.
  */
 import { StoreError } from '../../domain/errors.ts';
 import { SharedLimitError, sharesOf } from '../../domain/shared-limit.ts';

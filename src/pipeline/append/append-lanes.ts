@@ -1,7 +1,7 @@
 /**
  * The queue of admitted appends, in two lanes: large appends wait apart from the others, so that
  * they do not delay them. During a backlog, the appends of busy callers join the large ones. The
- * lanes take turns. Must not know limits or time.
+ * lanes take turns.
  *
  * Invariants: within a lane, appends keep their order. An append never overtakes an earlier one of
  * the same caller, for example of the same session. Appends that were put back come first.

@@ -1,7 +1,6 @@
 /**
  * Second stage: takes the appends that are decided and committed together. There is no timer:
- * appends that arrive while earlier groups are in flight form the next group. Must not know how a
- * group is decided.
+ * appends that arrive while earlier groups are in flight form the next group.
  */
 import type { AppendLanes, Wanted } from './append-lanes.ts';
 import type { PendingAppend } from './pending-append.ts';

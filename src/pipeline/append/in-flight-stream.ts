@@ -1,6 +1,5 @@
 /**
- * The in-flight appends of one stream: decided, but not known to be applied. Must not know other
- * streams.
+ * The in-flight appends of one stream: decided, but not known to be applied.
  */
 import type { DecidedAppend, StreamHead } from '../../domain/append.ts';
 import type { EventId, ProposedEvent } from '../../domain/event.ts';

@@ -1,6 +1,6 @@
 /**
  * One append in the pipeline, and the only place that answers its caller. The caller gets exactly
- * one answer; later ones are ignored. Must not know the stages.
+ * one answer; later ones are ignored.
  */
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { countEvents, appendMemory } from '../../domain/append-size.ts';

@@ -1,8 +1,7 @@
 /**
  * Drops the appends that the reader has no right to see from an index scan, and divides the rest
  * into new chunks. A chunk is a list of appends, and each batch of a response ends with its chunk.
- * So the store's own chunks would leak how many hidden events match the reader's filter. Must not
- * depend on the kind of filter.
+ * So the store's own chunks would leak how many hidden events match the reader's filter.
  *
  * Invariants: the non-empty chunks depend only on the visible appends. Appends may wait long for
  * their chunk to fill, so they are read again if events were removed or erased meanwhile.

@@ -1,5 +1,5 @@
 /**
- * How far one subscription has progressed. Pure bookkeeping; must not know where events come from.
+ * How far one subscription has progressed. Pure bookkeeping.
  */
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { EventBatch, SubscriptionTarget } from '../event-pipeline.ts';

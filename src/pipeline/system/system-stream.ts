@@ -1,7 +1,6 @@
 /**
  * Folds a system stream into memory, on every member: passes each event that the store wrote there
- * to `fold`, in order and once, soon after this member has applied it. Must not know what the
- * events mean.
+ * to `fold`, in order and once, soon after this member has applied it.
  *
  * It takes events as they are applied, so a revocation does not wait behind the reads of clients.
  * It reads the store for the events before its start, and for those in a gap.

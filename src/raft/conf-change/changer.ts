@@ -4,7 +4,7 @@
  *
  * Pure: computes the next configuration and its members' progress, or the reason why the change is
  * impossible. The result depends only on the configuration and the change, so all replicas that
- * apply an entry agree. Must not know the leader or the log.
+ * apply an entry agree.
  */
 import { assert } from '../../lib/assert.ts';
 import { ConfChangeType, entersJoint, leavesJoint } from './conf-change.ts';

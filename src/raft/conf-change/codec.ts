@@ -11,7 +11,7 @@
  * uncommitted bytes never refuses it.
  *
  * Decoding is strict and total: bytes that the encoder cannot have written are invalid, on every
- * replica alike. Needs no platform services. Must not know configurations.
+ * replica alike. Needs no platform services.
  */
 import { assert } from '../../lib/assert.ts';
 import { readVarint, varintEnd, varintLength, writeVarint } from '../../lib/varint.ts';

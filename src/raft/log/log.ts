@@ -2,7 +2,7 @@
  * The log of the Raft paper: storage and its unstable tail as one sequence, and up to which index
  * it is committed, being applied, and applied.
  *
- * Invariant: applied <= applying <= committed <= lastIndex. Must not know roles, peers or messages.
+ * Invariant: applied <= applying <= committed <= lastIndex.
  */
 import { assert } from '../../lib/assert.ts';
 import { entriesSize, limitSize } from './entry-size.ts';

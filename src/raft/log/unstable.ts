@@ -5,7 +5,7 @@
  * `entries[i]` has index `offset + i`. If `offset` is below the last index in storage, the next
  * write replaces the tail of storage from there. Entries below `offsetInProgress` were handed out
  * to be written. They stay here until the write is known to be durable *and* unaffected by a later
- * one (see {@link stableTo}). Must not know storage.
+ * one (see {@link stableTo}).
  */
 import { assert } from '../../lib/assert.ts';
 import type { Entry, Snapshot } from '../messages.ts';

@@ -2,8 +2,7 @@
  * Reads that wait for proof that their leader still leads (Raft dissertation, section 6.4).
  *
  * A queue in order of arrival. When a quorum acknowledges a heartbeat that was sent after a read
- * arrived, this confirms that read and all earlier ones. Must not know roles or messages on the
- * wire.
+ * arrived, this confirms that read and all earlier ones.
  */
 import { defined } from '../../lib/assert.ts';
 import type { Message } from '../messages.ts';

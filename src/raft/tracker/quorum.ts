@@ -2,8 +2,7 @@
  * Majorities, single and joint (Raft paper, section 5; dissertation, section 4.3).
  *
  * A majority configuration is a sorted array of ids. The empty configuration agrees to everything,
- * so a joint configuration with one empty half behaves like the other half. Must not know what is
- * being agreed on.
+ * so a joint configuration with one empty half behaves like the other half.
  */
 
 /** Ids of voters, sorted ascending, without duplicates. */

@@ -2,7 +2,6 @@
  * The active configuration with the progress of its members and the votes of a running election.
  *
  * Iterates in ascending order of ids, so that equal inputs give equal outputs on every machine.
- * Must not know messages or the log.
  */
 import { EMPTY_CONF_STATE } from '../messages.ts';
 import type { ConfState } from '../messages.ts';

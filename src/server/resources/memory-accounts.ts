@@ -86,7 +86,6 @@ export function memoryForScripts(bytes: number, total: number, planFor: (total: 
   return null;
 }
 
-/** Creates the accounts. */
 export function openMemoryAccounts(
   plan: MemoryPlan,
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },

@@ -13,7 +13,7 @@
  *   is final. Callers must not retry it, because the kernel may have dropped the dirty pages and
  *   then report success.
  *
- * Paths are strings with `/` between the parts. Must not know what the files contain.
+ * Paths are strings with `/` between the parts.
  */
 
 /**

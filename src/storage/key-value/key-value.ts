@@ -1,6 +1,6 @@
 /**
  * The key-value port: what the event state needs from an engine with ordered keys. Implementations:
- * memory and RocksDB. Must not know what the keys mean.
+ * memory and RocksDB.
  *
  * Keys have 1 byte to 8 KiB and sort in unsigned byte order; values have 0 bytes or more. The
  * caller must not change the buffers it passes in until the call settles. It owns the returned

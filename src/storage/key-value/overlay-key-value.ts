@@ -2,7 +2,7 @@
  * The key-value port over an engine that must not be written. Changes are kept in memory, where
  * they hide the entries of the engine. Nothing is durable: `close` drops them.
  *
- * Invariant: the engine does not change while it is used here. Must not know what the keys mean.
+ * Invariant: the engine does not change while it is used here.
  */
 import { Buffer } from 'node:buffer';
 import { keyAfter } from '../state/keys.ts';

@@ -5,7 +5,7 @@
  *
  * Invariants: one task at a time. An erasure counts as carried out only when its bytes are in no
  * file of the state and of the log. Records that are not archived stay, unless the disk is full;
- * erasures never wait for that. Must not know who decides what is removed.
+ * erasures never wait for that.
  */
 import { membershipRefused } from '../../domain/errors.ts';
 import { RECLAIMED_EVENTS } from '../../domain/removal/erasure.ts';

@@ -1,6 +1,5 @@
 /**
- * The key-value port on RocksDB. Knows the properties of the binding and RocksDB's options; must
- * not know what keys mean.
+ * The key-value port on RocksDB.
  *
  * Writes go to RocksDB's own write-ahead log without a sync. A crash of the process loses nothing.
  * A crash of the machine may revert the state to an earlier write, at most to the last flush;

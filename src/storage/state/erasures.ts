@@ -9,7 +9,7 @@
  * member has too many (`src/cluster/checks/erasure-check.ts`).
  *
  * Invariants: every applied `$erasure` event at or above {@link Erasures.through} has an entry in
- * the state and in memory, and no other has. Must not know how an erasure is carried out.
+ * the state and in memory, and no other has.
  *
  * They are held in memory because every read would otherwise need a lookup in the engine while any
  * erasure is pending.

@@ -1,7 +1,6 @@
 /**
  * The event state: the data behind all reads and decisions, kept in an ordered key-value store and
- * changed only by applying log entries. Knows keys and records. Must not know the log, Raft or the
- * engine.
+ * changed only by applying log entries.
  *
  * Invariants: one atomic write contains an entry's changes and the applied index. Positions are
  * dense. A read sees the events below the {@link EventState.appliedEnd} of its beginning.

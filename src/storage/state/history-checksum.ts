@@ -7,7 +7,7 @@
  * since their first comparison. Every record contains its position, so equal sums over the same
  * positions mean equal records, except for one chance in 2^32.
  *
- * Invariant: all samples start from the same position. Must not know who compares.
+ * Invariant: all samples start from the same position.
  */
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { checksumOfFixedFrom } from '../../record/checksum.ts';

@@ -1,7 +1,6 @@
 /**
  * Builds and parses the keys of the event state: ordered bytes that begin with a byte for their
- * kind. Layout and values: src/storage/FORMAT.md, "Keys". Must not know who reads the keys or
- * which engine stores them.
+ * kind. Layout and values: src/storage/FORMAT.md, "Keys".
  *
  * Invariants: no two kinds share a key. Within a kind, keys sort by their parts (numbers by size,
  * text by its UTF-8 bytes). Numbers are safe integers.

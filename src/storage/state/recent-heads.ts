@@ -2,10 +2,10 @@
  * The heads of recently written or loaded streams, in memory. A decision about such a stream needs
  * no read of the engine.
  *
- * Invariants: a head held here equals the applied one, because {@link RecentHeads.take} replaces
- * it with each write of the state. A stream without a head here is unknown, not missing. Two
+ * Invariants: a head held here equals the applied one, because {@link RecentHeads.take} replaces it
+ * with each write of the state. A stream without a head here is unknown, not missing. Two
  * generations limit the count and the total length of ids: when the younger one is full, the older
- * one is dropped. Must not know keys or the engine.
+ * one is dropped.
  */
 import type { StreamHead } from '../../domain/append.ts';
 

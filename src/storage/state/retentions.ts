@@ -3,8 +3,7 @@
  * Neither do those of other streams if only system streams have any, as with consumer groups.
  *
  * Invariants: memory always matches the engine, because every write of the state calls
- * {@link Retentions.take}, and the result of a lookup that overlaps a write is not cached. Must not
- * know what a retention implies.
+ * {@link Retentions.take}, and the result of a lookup that overlaps a write is not cached.
  */
 import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';

@@ -11,7 +11,6 @@ import type { MetricsRegistry } from './metrics-registry.ts';
 const ENTRIES_BUCKETS = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024];
 const ROLES = ['leader', 'follower', 'candidate', 'learner'] as const;
 
-/** Creates the observer and registers its metrics. */
 export function createClusterMetrics(metrics: MetricsRegistry): ClusterObserver {
   const { registry } = metrics;
   const registers = [registry];

@@ -21,7 +21,6 @@ export class NumberSeries implements Series {
   }
 }
 
-/** One series of a histogram. */
 export class HistogramSeries implements Series {
   readonly #bounds: readonly number[];
   /** The number of values in each bucket, without those in smaller ones. The last has no bound. */

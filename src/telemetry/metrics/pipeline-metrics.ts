@@ -9,7 +9,6 @@ import type { PipelineObserver } from '../pipeline-observer.ts';
 const COUNT_BUCKETS = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 4096, 16_384];
 const BYTES_BUCKETS = [1024, 4096, 16_384, 65_536, 262_144, 1_048_576, 4_194_304, 16_777_216, 67_108_864];
 
-/** Creates the observer and registers its metrics. */
 export function createPipelineMetrics(metrics: MetricsRegistry): PipelineObserver {
   return { ...createAppendMetrics(metrics), ...createGroupMetrics(metrics), ...createQueueMetrics(metrics) };
 }

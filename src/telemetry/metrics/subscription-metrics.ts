@@ -7,7 +7,6 @@ import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 import type { SubscriptionObserver } from '../subscription-observer.ts';
 
-/** Creates the observer and registers its metrics. */
 export function createSubscriptionMetrics({ registry }: MetricsRegistry): SubscriptionObserver {
   const registers = [registry];
   const gauge = (name: string, help: string): Gauge => new Gauge({ name: METRIC_PREFIX + name, help, registers });

@@ -1,6 +1,5 @@
 /**
  * Copies a store record by record, as a snapshot does, and builds the indexes of the target anew.
- * Must not know the engines.
  *
  * Invariants: the source is not changed. The target is completed only when it has every event of a
  * stopped source, and all of them were read back and compared. A copy may be interrupted at any

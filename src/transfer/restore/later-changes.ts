@@ -1,6 +1,5 @@
 /**
  * Appends to a restored store what must not be undone: erasures, and what was taken from users.
- * Must not know where the records come from.
  */
 import { decodeErasure, encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';

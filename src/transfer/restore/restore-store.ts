@@ -1,5 +1,5 @@
 /**
- * Restores a moment of an archive into a target of a copy. Must not know the engines.
+ * Restores a moment of an archive into a target of a copy.
  *
  * The target gets the records below the moment, then its fork, then the erasures and restrictions
  * that came later. Invariants: the target is completed only after all of these. A restore may be

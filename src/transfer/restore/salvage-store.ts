@@ -1,5 +1,5 @@
 /**
- * Makes a store from all that a damaged archive still has. Must not know the engines.
+ * Makes a store from all that a damaged archive still has.
  *
  * The store forks at the last restorable position before the first lost file, and gets the later
  * events as its own. So every subscriber that may have seen a lost event is refused.

@@ -1,6 +1,6 @@
 /**
  * The HTTP API: finds the route of a request, gives it a deadline, and answers it with calls of the
- * method table. Must not know what methods do.
+ * method table.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { fromBinary } from '@bufbuild/protobuf';

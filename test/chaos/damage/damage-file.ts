@@ -1,6 +1,6 @@
 /**
  * Damages one file of a data directory. The kind of file is drawn first, so that a small file is
- * hit about as often as a table. Must not know whether a process uses the directory.
+ * hit about as often as a table.
  *
  * Invariant: a file is changed in place, as a failing disk changes it, so a process that has it
  * open sees the damage. No file is created, so the content of a deleted file never comes back.

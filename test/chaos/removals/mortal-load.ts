@@ -1,6 +1,6 @@
 /**
  * Lets streams live and die on real servers: they are filled, erased, truncated and deleted, and
- * read at any server. Must not know where the servers keep their data.
+ * read at any server.
  */
 import { GraveyarClient, GraveyarError } from '../../../src/client/index.ts';
 import { MortalStreams } from '../../support/client/mortal-streams.ts';

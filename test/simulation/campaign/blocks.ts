@@ -1,7 +1,6 @@
 /**
  * Runs seeds in child processes, a block of seeds in each. So nothing accumulates over a long
- * campaign, and a process that ends or hangs loses only the current seed. Must not know what is
- * done with the results.
+ * campaign, and a process that ends or hangs loses only the current seed.
  */
 import { fork } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';

@@ -1,7 +1,7 @@
 /**
  * The record of a campaign: a file with one JSON line for each seed that begins, ends or fails.
  * Each line is written at once, so the results and the current seed survive whatever happens to the
- * campaign. Must not know how seeds are run.
+ * campaign.
  */
 import { closeSync, fsyncSync, openSync, writeSync } from 'node:fs';
 

@@ -2,8 +2,6 @@
  * Runs many seeds one after the other in this process. Repeats a sample to check that a seed
  * determines its run, and adds up the results. Tests and the hunt for planted faults use it. The
  * `simulate` command runs seeds in child processes instead (processes.ts).
- *
- * Must not know where the report goes.
  */
 import { runSeed } from '../core/simulation.ts';
 import { runLivenessSeed } from '../liveness/simulation.ts';

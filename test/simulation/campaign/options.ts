@@ -1,6 +1,5 @@
 /**
- * The command line of the simulator: its flags and their ranges. Must not know what is done with
- * them.
+ * The command line of the simulator: its flags and their ranges.
  */
 import { Command, InvalidArgumentError, Option } from 'commander';
 

@@ -2,7 +2,7 @@
  * The clients of a simulated cluster. They propose entries and ask for linearizable reads, at
  * leaders and at other members.
  *
- * Must not know how a node serves them. The history judges whether a read was current.
+ * The history judges whether a read was current.
  */
 import type { Cluster } from './cluster.ts';
 import type { CoreMachine } from './machine.ts';

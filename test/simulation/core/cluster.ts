@@ -1,8 +1,6 @@
 /**
  * All machines of a run, and what is known about them together: who leads, which configurations are
  * in use, and which disks can be lost for ever without losing committed data.
- *
- * Must not know faults or clients.
  */
 import type { ConfState } from '../../../src/raft/messages.ts';
 import type { History } from './checks/history.ts';

@@ -1,8 +1,7 @@
 /**
  * A machine that runs the Raft core with its log and a small application.
  *
- * Invariant: a machine whose disk was lost or damaged counts for no quorum. Must not know the other
- * machines.
+ * Invariant: a machine whose disk was lost or damaged counts for no quorum.
  */
 import { StoreError } from '../../../src/domain/errors.ts';
 import type { Message, Snapshot } from '../../../src/raft/messages.ts';

@@ -2,7 +2,7 @@
  * The identity on a simulated disk, in the product's own format. A process that finds none although
  * it has run before, or that finds another member's, must not take part.
  *
- * Invariant: the file exists completely and durably, or not at all. Must not know machines.
+ * Invariant: the file exists completely and durably, or not at all.
  */
 import type { FileSystem } from '../../../src/storage/files/file-system.ts';
 import { decodeIdentity, encodeIdentity, newMember } from '../../../src/storage/files/directory/identity.ts';

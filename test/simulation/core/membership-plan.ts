@@ -2,7 +2,7 @@
  * Random membership changes, as a careful or a careless operator might ask for them.
  *
  * Invariant: after each change, a majority of the voters have intact disks. The core judges whether
- * the change is legal now. Must not know how changes are proposed.
+ * the change is legal now.
  */
 import {
   confChange,

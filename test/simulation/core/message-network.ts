@@ -1,6 +1,6 @@
 /**
  * Carries Raft messages over the simulated network, and tells their senders, late and not always,
- * when one did not arrive. Must not know what a node does with a message.
+ * when one did not arrive.
  */
 import { messageTypeName, MessageType } from '../../../src/raft/messages.ts';
 import type { Message } from '../../../src/raft/messages.ts';

@@ -2,7 +2,7 @@
  * Injects faults into a simulated cluster, and changes its members as an operator would.
  *
  * Invariant: data are lost for ever only where Raft allows it (Cluster.mayLose), so every run must
- * stay safe and be able to continue. Must not know how nodes react.
+ * stay safe and be able to continue.
  */
 import { EntryType } from '../../../src/raft/messages.ts';
 import { memberIds } from './cluster.ts';

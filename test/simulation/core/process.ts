@@ -3,7 +3,7 @@
  * outputs to the checks.
  *
  * Invariants: it starts with what the disk holds and nothing else. Every output is checked before
- * it takes effect. Must not know why it is crashed or paused.
+ * it takes effect.
  */
 import { EMPTY_CONF_STATE } from '../../../src/raft/messages.ts';
 import type { Message, Snapshot } from '../../../src/raft/messages.ts';

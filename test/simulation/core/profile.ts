@@ -1,7 +1,6 @@
 /**
  * The description of a run: the size of its cluster, the settings, and the frequency of each fault.
- * All of it is drawn from the seed, so the seed describes the run completely. Must not know how a
- * run is carried out.
+ * All of it is drawn from the seed, so the seed describes the run completely.
  */
 import type { FaultName } from '../../support/nemesis/faults.ts';
 import type { NetworkBehaviour } from '../virtual/network.ts';

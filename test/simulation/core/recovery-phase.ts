@@ -3,7 +3,7 @@
  * quorum must make progress.
  *
  * Progress means that every healthy member applies an entry that was proposed in this phase, and
- * that no joint configuration with auto-leave remains. Must not know which faults occurred before.
+ * that no joint configuration with auto-leave remains.
  */
 import type { Clients } from './clients.ts';
 import { hasQuorum, memberIds } from './cluster.ts';

@@ -4,8 +4,7 @@
  *
  * It stands for a database that writes batches without a sync: a crash can take it back to any
  * state since the last flush. Invariants: the indexes of the states have no gaps. The hash depends
- * only on the applied entries, the configuration only on the configuration changes among them. Must
- * not know Raft's state.
+ * only on the applied entries, the configuration only on the configuration changes among them.
  */
 import { assert } from '../../../src/lib/assert.ts';
 import { EMPTY_CONF_STATE } from '../../../src/raft/messages.ts';

@@ -1,6 +1,6 @@
 /**
  * The faults that never end. Invariant: a fault touches only its machine and that machine's links,
- * so all other members stay healthy and connected. Must not know what is checked.
+ * so all other members stay healthy and connected.
  */
 import { defined } from '../../../src/lib/assert.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';

@@ -1,8 +1,7 @@
 /**
  * One direction of the route between two hosts: its delay, its bandwidth and its faults.
  *
- * Invariant: packets leave one after the other, so all connections share the bandwidth. Must not
- * know what it carries.
+ * Invariant: packets leave one after the other, so all connections share the bandwidth.
  */
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Scheduler } from '../virtual/scheduler.ts';

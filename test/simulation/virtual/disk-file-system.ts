@@ -3,7 +3,7 @@
  *
  * Invariants: operations that touch the platter take virtual time and settle by an event; all
  * others settle at once. After the process has ended, neither its pending operations nor new ones
- * ever settle. Must not know what the files contain.
+ * ever settle.
  */
 import type { FileSystem, OpenMode, StorageFile } from '../../../src/storage/files/file-system.ts';
 import { diskError, Inode } from './disk.ts';

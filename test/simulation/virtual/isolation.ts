@@ -3,7 +3,7 @@
  *
  * Invariants: an unhandled rejection is a violation of the run in which it occurs. Code that waits
  * for the event loop waits for the next simulated event instead. Random ids are the same in every
- * run. Must not know what is run.
+ * run.
  */
 import crypto from 'node:crypto';
 import type { UUID } from 'node:crypto';

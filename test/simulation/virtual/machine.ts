@@ -3,7 +3,6 @@
  *
  * Invariants: when a process has ended, nothing that it began continues. A paused process does
  * nothing, and catches up when it resumes. A process may fail only after an injected disk failure.
- * Must not know the other machines.
  */
 import { StoreError } from '../../../src/domain/errors.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';

@@ -1,8 +1,6 @@
 /**
  * Injects faults at random times, and carries out those that every simulated cluster can have: the
  * faults of links and of machines. Each simulation adds the faults of its members.
- *
- * Must not know how nodes react, or what is checked.
  */
 import { FaultDraw } from '../../support/nemesis/fault-draw.ts';
 import type { FaultName } from '../../support/nemesis/faults.ts';

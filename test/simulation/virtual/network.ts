@@ -2,7 +2,7 @@
  * The simulated network between machines and clients: loss, duplication, delay, reordering,
  * stragglers, and links that are cut in one direction or both.
  *
- * Invariant: everything arrives unchanged or not at all. Must not know what it carries.
+ * Invariant: everything arrives unchanged or not at all.
  */
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import type { Scheduler } from './scheduler.ts';

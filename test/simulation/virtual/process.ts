@@ -1,8 +1,7 @@
 /**
  * One run of a process on a simulated machine: what all of them need of disk, time and power.
  *
- * Invariant: its code runs only in events of its machine, and never after it has ended. Must not
- * know what the process does.
+ * Invariant: its code runs only in events of its machine, and never after it has ended.
  */
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import { SimulatedFileSystem } from './disk-file-system.ts';

@@ -4,7 +4,7 @@
  *
  * Invariants: events run in the order of their times, and at equal times in the order of
  * scheduling. Between two events, no promise reaction of the simulated code is runnable, because an
- * event settles everything that this code awaits. Must not know what the events do.
+ * event settles everything that this code awaits.
  */
 
 /** `time` is in microseconds of virtual time. */

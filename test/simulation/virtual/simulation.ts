@@ -2,8 +2,7 @@
  * One run of simulated machines, from its start to its end, to a limit of events, or to the first
  * violation.
  *
- * Invariant: only the seed and the limit of events influence the run. Must not know what runs on
- * the machines, or how runs are chosen or shown.
+ * Invariant: only the seed and the limit of events influence the run.
  */
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { isolated } from './isolation.ts';

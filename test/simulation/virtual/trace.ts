@@ -1,8 +1,7 @@
 /**
  * The trace of a run: a hash of all events, the last events and, on demand, the last lines of text.
  *
- * Invariant: the hash depends only on the events, never on whether lines are kept. Must not know
- * the simulation.
+ * Invariant: the hash depends only on the events, never on whether lines are kept.
  */
 import { hashText, mix } from '../../support/hash.ts';
 

@@ -1,5 +1,5 @@
 /**
- * A violated invariant of the system under test. Must not know how it was found.
+ * A violated invariant of the system under test.
  */
 
 export class Violation extends Error {

@@ -1,6 +1,6 @@
 /**
  * Injects the faults of a run of whole nodes, and lets the operator change the members. Never
- * causes a loss that no store could survive. Must not know what is checked.
+ * causes a loss that no store could survive.
  */
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import { Nemesis } from '../virtual/nemesis.ts';

@@ -3,8 +3,7 @@
  * store and pipeline over the simulated disk, state engine, network and clock.
  *
  * Invariants: it starts with what the disks hold and nothing else. Only events of its machine
- * settle what it awaits, so nothing continues after it has ended. Must not know why it is crashed
- * or paused.
+ * settle what it awaits, so nothing continues after it has ended.
  */
 import type { Beginning } from '../../../src/cluster/member-options.ts';
 import { openMemberAt } from '../../../src/cluster/open-member-at.ts';

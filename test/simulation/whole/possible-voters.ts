@@ -1,6 +1,6 @@
 /**
  * The sets of voters that may be in force, as far as an outside observer can know. They show which
- * faults no store could survive: the loss of a majority's disks. Must not know faults.
+ * faults no store could survive: the loss of a majority's disks.
  */
 import type { WholeMachine } from './machine.ts';
 

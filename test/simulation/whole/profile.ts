@@ -1,6 +1,6 @@
 /**
  * The description of a run of whole nodes: their number, the settings, and the frequency of each
- * fault. All of it is drawn from the seed. Must not know how a run is carried out.
+ * fault. All of it is drawn from the seed.
  */
 import type { FaultName } from '../../support/nemesis/faults.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';

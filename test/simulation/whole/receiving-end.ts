@@ -1,5 +1,5 @@
 /**
- * The receiving end of a simulated snapshot transfer. Must not know how chunks arrive.
+ * The receiving end of a simulated snapshot transfer.
  */
 import type { SnapshotReceiver } from '../../../src/cluster/transport.ts';
 import type { WholeMachine } from './machine.ts';

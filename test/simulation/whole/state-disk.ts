@@ -4,7 +4,7 @@
  * values of a key stay on the disk until the key's range is compacted.
  *
  * Invariants: a batch exists completely or not at all, and never without those before it. After the
- * process has ended, nothing that it began settles. Must not know what keys mean.
+ * process has ended, nothing that it began settles.
  */
 import type { KeyValue, WriteBatch } from '../../../src/storage/key-value/key-value.ts';
 import type { KeyRange } from '../../../src/storage/state/keys.ts';

@@ -1,7 +1,6 @@
 /**
  * A client whose streams live and die: it fills one, erases or removes some of it, and checks what
- * any server returns, and what the database has, afterwards. Must not know how the store is
- * reached.
+ * any server returns, and what the database has, afterwards.
  */
 import type { ErasedFields } from '../../../src/domain/removal/erased-fields.ts';
 import { ensure } from '../../simulation/virtual/violation.ts';

@@ -3,7 +3,7 @@
  * records the answers. The checker (`../history`) judges the history.
  *
  * Invariant: after an operation without an outcome, which may still be in progress, the client
- * continues under a new name. Must not know how the store is reached.
+ * continues under a new name.
  */
 import type { Answer, HistoryLine, Part } from '../history/history.ts';
 import type { AppendIntent, Intent, ReadIntent, Workload } from './workload.ts';

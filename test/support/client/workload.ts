@@ -1,7 +1,6 @@
 /**
  * The operations of clients, for simulated and for real stores: all kinds of appends and reads on a
- * few busy streams, chosen by what the clients have learned. All drawn from the seed. Must not know
- * how operations are carried out.
+ * few busy streams, chosen by what the clients have learned. All drawn from the seed.
  */
 import type { Query } from '../../../src/domain/query/query.ts';
 import { hashText } from '../hash.ts';

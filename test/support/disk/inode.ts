@@ -1,6 +1,6 @@
 /**
  * Files and directories of the in-memory file system, as durable and as current. A crash keeps or
- * loses each unsynced sector and each unsynced name. Must not know paths or failures.
+ * loses each unsynced sector and each unsynced name.
  */
 import type { SeededRandom } from '../seeded-random.ts';
 

@@ -4,7 +4,6 @@
  *
  * A *gap* g, from 0 to n, is the state after the first g of the n writes. Write w, from 1 to n,
  * leads from gap w - 1 to gap w. Invariant: every event of the log belongs to exactly one write.
- * Must not know times.
  */
 import type { AppendOp, Condition, Expected, LogEvent, Part } from './history.ts';
 import type { Violation } from './violation.ts';

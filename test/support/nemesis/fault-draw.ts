@@ -1,6 +1,5 @@
 /**
- * Draws faults, and the times between them. Must not know what a fault does, or whether time is
- * virtual.
+ * Draws faults, and the times between them.
  */
 import type { SeededRandom } from '../seeded-random.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Which links a partition cuts. Must not know the network.
+ * Which links a partition cuts.
  */
 import type { SeededRandom } from '../seeded-random.ts';
 

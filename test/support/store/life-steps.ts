@@ -1,6 +1,6 @@
 /**
  * The steps of a program over the life cycle of streams: as an append to a store, and as a change
- * of {@link LifeModel}. Must not know where the store runs.
+ * of {@link LifeModel}.
  */
 import type { Append, ExpectedVersion, MetadataChange, StreamAppend } from '../../../src/domain/append.ts';
 import type { RevisionRange } from '../../../src/domain/removal/erasure.ts';

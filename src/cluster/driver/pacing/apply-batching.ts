@@ -1,6 +1,6 @@
 /**
  * Decides whether to delay committed entries and apply them as one batch, because a write to the
- * state has a high fixed cost. Must not know what entries contain.
+ * state has a high fixed cost.
  *
  * Nothing is gathered while a read or subscription needs the current state. A leader also stops for
  * a while after each read, because its clients often read what they have just appended. A

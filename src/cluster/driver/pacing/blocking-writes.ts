@@ -1,6 +1,6 @@
 /**
  * Decides whether a write of the log may block the main thread. That saves a trip to the thread
- * pool, which is about a fifth of the work with one append in flight. Must not know the log.
+ * pool, which is about a fifth of the work with one append in flight.
  *
  * Invariant: a member with peers never blocks. A disk gives no warning before it stalls, and a
  * blocked member would neither send nor answer heartbeats.

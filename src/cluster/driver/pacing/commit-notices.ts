@@ -8,7 +8,7 @@
  *
  * Invariants: the newest notice for a follower waits, for at most {@link NOTICE_MILLIS}; a follower
  * gets its messages in the order of {@link CommitNotices.send}, without the notices that a later
- * message covers. Must not know the core.
+ * message covers.
  *
  * Leaving the commit index to heartbeats would delay reads from followers for too long.
  */

@@ -5,7 +5,7 @@
  * addresses accepts the first offer.
  *
  * Invariant: nothing from a cluster reaches the core or the disk before its key is accepted, and
- * after that only from members that prove the key. Must not know how the key is proven.
+ * after that only from members that prove the key.
  */
 import { StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';

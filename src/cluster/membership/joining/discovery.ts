@@ -3,8 +3,7 @@
  * introduce themselves, and greet each other when they connect. A member may also have moved since
  * the configuration was written, so the most recently announced address wins.
  *
- * Invariant: the number of addresses that are not in the configuration is bounded. Must not know
- * how a configuration changes.
+ * Invariant: the number of addresses that are not in the configuration is bounded.
  */
 import { membershipRefused } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';

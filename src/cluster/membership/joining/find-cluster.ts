@@ -5,7 +5,7 @@
  * The members of a static list introduce themselves to each other. The one whose name sorts first
  * creates the cluster, once all others have answered that they belong to no cluster and have the
  * same list. A member that lost its disk has a new id, which is in no configuration: it finds a
- * cluster that does not know it, and waits to be added. Must not know Raft.
+ * cluster that does not know it, and waits to be added.
  */
 import { isStoreError } from '../../../domain/errors.ts';
 import { FEATURE_LEVEL_MIN, memberTooOld } from '../../../domain/feature-level.ts';

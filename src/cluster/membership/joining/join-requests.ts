@@ -1,8 +1,7 @@
 /**
  * Handles requests of other processes that change the configuration: to be added with an
  * invitation, and to have a member's name and addresses updated. Only the leader carries them out;
- * other members answer a join request with the leader's address. Must not know how a configuration
- * changes.
+ * other members answer a join request with the leader's address.
  */
 import { StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';

@@ -3,7 +3,7 @@
  * administrator. Also updates the names and addresses of members.
  *
  * Invariant: an invitation adds one member, because adding it and marking the invitation as used is
- * one configuration change. Must not know how members are promoted or removed.
+ * one configuration change.
  */
 import { inOtherCluster, membershipRefused } from '../../../domain/errors.ts';
 import { FEATURE_LEVEL_MIN, memberTooOld } from '../../../domain/feature-level.ts';

@@ -1,6 +1,5 @@
 /**
- * A socket that carries frames in both directions, and detects when the other side is gone. Must
- * not know what frames mean.
+ * A socket that carries frames in both directions, and detects when the other side is gone.
  *
  * Invariants: frames are delivered one at a time and in order, and never while the connection is
  * paused or after it has ended. Listeners learn of the end exactly once. Frames that cannot be

@@ -1,6 +1,5 @@
 /**
- * Frames, the unit of everything that members send each other: a kind and bytes. Knows the layout;
- * must not know sockets.
+ * Frames, the unit of everything that members send each other: a kind and bytes.
  *
  * Layout, numbers big-endian: length of the payload (4 bytes), CRC-32 of kind and payload (4), kind
  * (1), payload. TCP's own checksum misses about one in ten thousand damaged segments.

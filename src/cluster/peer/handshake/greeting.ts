@@ -1,7 +1,7 @@
 /**
  * The handshake between two members, before anything else is read: each side identifies itself, and
  * proves that it knows the key of the same cluster. It consists of four small frames: Hello,
- * Welcome, Proof, Accepted. Must not know what follows.
+ * Welcome, Proof, Accepted.
  *
  * It keeps out processes that can merely reach the port. Only TLS protects against an attacker who
  * can read or change the traffic between members.

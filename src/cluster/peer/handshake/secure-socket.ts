@@ -1,6 +1,6 @@
 /**
  * TLS between members: both sides present a certificate of the same authority, which
- * `member-certificate.ts` checks. Must not know what is sent.
+ * `member-certificate.ts` checks.
  */
 import { isIP } from 'node:net';
 import type { Socket } from 'node:net';

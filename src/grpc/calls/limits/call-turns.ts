@@ -1,7 +1,7 @@
 /**
  * Lets callers take turns when connections and calls begin and end. A client can open thousands of
  * calls in one packet, and close them with another. Each costs little, but all of them together
- * would hold up the calls of others for seconds. Must not know what the work is.
+ * would hold up the calls of others for seconds.
  *
  * Sockets are not paused instead, because that has no public interface. A lower limit on concurrent
  * calls would make clients queue their appends behind their subscriptions.

@@ -1,8 +1,8 @@
 /**
  * Reclaims request memory from calls that keep it for as long as their client likes: reads and
  * subscriptions with a large request, and appends whose last message does not arrive. Acts only
- * while other requests wait for memory. Must not know what requests mean. Decoded events and
- * queries count too, because they take many times their encoded size.
+ * while other requests wait for memory. Decoded events and queries count too, because they take
+ * many times their encoded size.
  */
 import { StoreError } from '../../../domain/errors.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';

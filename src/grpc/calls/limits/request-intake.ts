@@ -2,7 +2,7 @@
  * Limits the memory of arriving requests. The library buffers each message until it is complete,
  * without a limit over all calls. This class counts each message from its first bytes, by its
  * announced length, and pauses its stream until there is room. HTTP/2 flow control then holds the
- * client back. Knows the framing of gRPC; must not know what messages mean.
+ * client back.
  *
  * Counting only the bytes that have arrived would let all requests block each other half-way.
  * Compressed requests are accepted, because clients enable compression for all servers at once;

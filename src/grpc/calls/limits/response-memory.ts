@@ -2,7 +2,7 @@
  * Counts the memory of responses that clients have not received yet. HTTP/2 lets a client delay a
  * response for any time. While other calls wait for this memory, the slowest clients are cut off.
  * Responses that are forwarded from the leader cannot wait, so stalled clients are also cut off
- * when their total is too large. Must not know what responses mean.
+ * when their total is too large.
  */
 import { limits } from '../../../domain/limits.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';

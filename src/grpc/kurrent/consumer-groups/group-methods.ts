@@ -39,7 +39,6 @@ const noFields = (): Uint8Array => NO_FIELDS;
 /** The most streams of deleted persistent subscriptions that a member remembers. */
 const FORMER_STREAMS_MAX = 1000;
 
-/** Creates the calls of each method. */
 export function groupMethods(
   parts: StoreParts,
   groupsOf: GroupsOf,

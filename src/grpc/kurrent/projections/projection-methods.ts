@@ -28,7 +28,6 @@ import { detailsOf, unstoredDetails } from './statistics.ts';
 const NO_FIELDS = new Uint8Array(0);
 const STATE_DEPTH_MAX = 1000;
 
-/** Creates the calls of each method. */
 export function projectionMethods(
   parts: StoreParts,
   job: Projections,

@@ -78,7 +78,6 @@ interface Slot extends AnsweredAppend {
   readonly startedAt: number;
 }
 
-/** One session. */
 export class SessionCall extends ServerCall {
   readonly #definition: SessionMethod;
   readonly #answers: SessionAnswers<Slot>;

@@ -1,6 +1,5 @@
 /**
- * The consumers of one consumer group, and the events that each holds. Must not know in which order
- * events are delivered.
+ * The consumers of one consumer group, and the events that each holds.
  *
  * A consumer that lets an event time out may be frozen although its connection is open. It stands
  * by until it answers again, so that the others get its share. Disconnecting it would also take the

@@ -2,8 +2,6 @@
  * The store of a node over a CQL database. The database has everything; the node has nothing on
  * disk. One node at a time leads and commits appends. All nodes read and serve subscriptions: they
  * follow the log up to the position to which the leader has written all indexes.
- *
- * Must not know the driver of the database, or gRPC.
  */
 import type { DecisionFacts, DecisionNeed } from '../../../domain/append.ts';
 import { notLeader, notServing } from '../../../domain/errors.ts';

@@ -3,8 +3,8 @@
  * out.
  *
  * Invariants: the lock is held while the directory is open. Every start of the member gets a higher
- * generation than all earlier starts in this directory. Must not know what `log` and `state`
- * contain. Layout: src/storage/FORMAT.md, section "Data directory".
+ * generation than all earlier starts in this directory. Layout: src/storage/FORMAT.md, section
+ * "Data directory".
  */
 import { StoreError } from '../../../domain/errors.ts';
 import { assert } from '../../../lib/assert.ts';

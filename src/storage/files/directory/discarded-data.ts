@@ -3,7 +3,7 @@
  *
  * Invariants: it consists of hard links, made before the data is discarded, so keeping it takes no
  * further space and no step of discarding depends on it. It is complete if it has an identity file.
- * Must not know when it may go. Layout: src/storage/FORMAT.md, section "Data directory".
+ * Layout: src/storage/FORMAT.md, section "Data directory".
  */
 import { link, rm, stat } from 'node:fs/promises';
 import { fileSystemError, nodeFileSystem as files } from '../node-file-system.ts';

@@ -1,5 +1,5 @@
 /**
- * Reads and writes the identity file. Must not know what the fields mean.
+ * Reads and writes the identity file.
  */
 import type { FileSystem } from '../file-system.ts';
 import type { Identity } from './identity.ts';

@@ -1,8 +1,7 @@
 /**
  * The content of the identity file: which member owns the data directory, who runs that member, and
  * how often it was started. Creation writes this file last, so its existence proves that the
- * directory is complete. Layout: src/storage/FORMAT.md, section "Data directory". Must not know
- * where the file is.
+ * directory is complete. Layout: src/storage/FORMAT.md, section "Data directory".
  */
 import * as z from 'zod';
 

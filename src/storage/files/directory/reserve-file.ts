@@ -2,8 +2,7 @@
  * The reserve file: a file that only occupies space in the data directory. Deleting it
  * gives a member room to work on a disk that something else has filled.
  *
- * Invariants: one call at a time. A reserve that cannot be written is no failure. Must not know
- * when the reserve is needed.
+ * Invariants: one call at a time. A reserve that cannot be written is no failure.
  *
  * It holds random bytes, which a file system can neither compress nor deduplicate.
  */

@@ -1,5 +1,5 @@
 /**
- * Small text files that are read and replaced as a whole. Must not know what they contain.
+ * Small text files that are read and replaced as a whole.
  */
 import type { FileSystem } from '../file-system.ts';
 

@@ -3,7 +3,7 @@
  * number of bytes.
  *
  * Invariant: holds the entries [first, first + length) without a gap, up to the last entry of the
- * log. Must not know where entries lie on disk.
+ * log.
  */
 import { assert, defined } from '../../../lib/assert.ts';
 import type { Entry } from '../../../raft/messages.ts';

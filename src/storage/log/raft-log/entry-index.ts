@@ -4,8 +4,7 @@
  *
  * Invariant: covers exactly the entries (base, last]. `base` is the last index replaced by a
  * snapshot or compaction; its term is kept. An entry that is not durable yet has no place. Places
- * ascend with the index, because rewriting an entry discards all entries above it. Must not know
- * files.
+ * ascend with the index, because rewriting an entry discards all entries above it.
  */
 import { assert, defined } from '../../../lib/assert.ts';
 

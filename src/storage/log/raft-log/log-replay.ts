@@ -3,8 +3,8 @@
  *
  * The same code runs when a log is written and when it is read back, so both agree on the effect of
  * a payload. Invariants: entries follow the base without a gap, and committed entries are never
- * replaced. Must not know files. For a payload that breaks the rules it returns the problem, and
- * the caller adds the location.
+ * replaced. For a payload that breaks the rules it returns the problem, and the caller adds the
+ * location.
  */
 import type { Entry, HardState } from '../../../raft/messages.ts';
 import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, EntryType, NO_DATA } from '../../../raft/messages.ts';

@@ -1,10 +1,9 @@
 /**
  * Encodes and decodes what the Raft log writes, as payloads of the segment log.
  *
- * Layout: src/storage/FORMAT.md, section "Raft log". All numbers are little-endian; 64-bit ones
- * are safe integers. The segment log has verified the bytes, so a payload that does not decode was
- * written by other code, which the caller reports as STORAGE_CORRUPT. Must not know the valid order
- * of payloads.
+ * Layout: src/storage/FORMAT.md, section "Raft log". All numbers are little-endian; 64-bit ones are
+ * safe integers. The segment log has verified the bytes, so a payload that does not decode was
+ * written by other code, which the caller reports as STORAGE_CORRUPT.
  */
 import { assert } from '../../../lib/assert.ts';
 import type { ConfState, Entry, HardState } from '../../../raft/messages.ts';

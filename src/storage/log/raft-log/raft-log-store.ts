@@ -4,9 +4,9 @@
  *
  * Reads return everything passed to `persist`, durable or not; its promise resolves when the batch
  * is durable. Entries that are not durable and the newest durable ones are in memory. Older ones
- * are loaded from their segments. Every segment begins with a checkpoint, so the oldest
- * segment can be removed once none of its entries is needed. As in the segment log, a failed write
- * or sync is final. Must not know what entries mean.
+ * are loaded from their segments. Every segment begins with a checkpoint, so the oldest segment can
+ * be removed once none of its entries is needed. As in the segment log, a failed write or sync is
+ * final.
  */
 import { assert, defined } from '../../../lib/assert.ts';
 import { entrySize, limitSize } from '../../../raft/log/entry-size.ts';

@@ -3,7 +3,7 @@
  *
  * Small parts are copied into a staging buffer that is reused for every flush; large parts are
  * written without a copy. An encoder therefore serves one write at a time, and its chunks are valid
- * until the next `begin`. Must not know files or queues.
+ * until the next `begin`.
  */
 import { checksum, checksumOfFixed } from '../../../record/checksum.ts';
 import { FLAG_BATCH_END, FLAG_MARK, FRAME_FIELD, FRAME_HEADER_BYTES, frameBytes, writeFrameHeader } from './frame.ts';

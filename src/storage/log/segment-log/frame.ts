@@ -4,7 +4,7 @@
  * Invariants: frames start at multiples of 8. The CRC covers everything except itself and continues
  * from that of the segment header, so bytes of another segment are never valid. A valid frame with
  * `durableBefore` d proves that all frames below d were durable before it was written. Layout:
- * src/storage/FORMAT.md, section "Segment log". Must not know files.
+ * src/storage/FORMAT.md, section "Segment log".
  */
 import { checksum } from '../../../record/checksum.ts';
 

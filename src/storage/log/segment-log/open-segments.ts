@@ -1,6 +1,6 @@
 /**
  * The segment files of an open log, oldest first. The newest one is active: it is written, and
- * always stays. Must not know batches or flushes.
+ * always stays.
  */
 import { defined } from '../../../lib/assert.ts';
 import type { FileSystem } from '../../files/file-system.ts';

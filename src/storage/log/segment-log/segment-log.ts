@@ -3,8 +3,8 @@
  *
  * A flush is one write and one sync. Only one is in flight at a time; batches that arrive meanwhile
  * form the next one. A batch is atomic and lies within one segment. A failed write or sync is
- * final: every later call fails with the same error, and the owner must end the process. Must not
- * know what the payloads mean. Layout and recovery rules: src/storage/FORMAT.md.
+ * final: every later call fails with the same error, and the owner must end the process. Layout and
+ * recovery rules: src/storage/FORMAT.md.
  */
 import { StoreError } from '../../../domain/errors.ts';
 import { assert, defined } from '../../../lib/assert.ts';

@@ -1,7 +1,6 @@
 /**
  * The files of the bundles. New bytes go to the newest file, and the oldest file goes as a whole,
- * so nothing is ever compacted. A file is named after the offset of its first byte. Must not know
- * what the bytes mean.
+ * so nothing is ever compacted. A file is named after the offset of its first byte.
  *
  * Invariants: changes reach the disk one at a time, in the order of the calls. After a failed
  * change, nothing is read, and every further change fails until {@link BundleFiles.clear} succeeds.

@@ -1,6 +1,6 @@
 /**
  * Entries of bytes in a few large buffers, which cost the garbage collector nothing. New entries
- * overwrite the oldest ones. Must not know what the entries mean.
+ * overwrite the oldest ones.
  *
  * Invariants: offsets only grow, so an offset tells whether its bytes are still there. An entry
  * follows its length, as a record in a page does. So the records in a page have offsets too.

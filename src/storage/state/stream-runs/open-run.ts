@@ -4,7 +4,7 @@
  * entry needs no object of its own.
  *
  * Invariants: readers get copies, because the next run uses the same buffer. The entries of a
- * stream's index ascend. Must not know the engine.
+ * stream's index ascend.
  */
 import { Buffer } from 'node:buffer';
 import { assert, defined } from '../../../lib/assert.ts';

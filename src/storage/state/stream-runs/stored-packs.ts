@@ -2,8 +2,7 @@
  * Finds and deletes single entries of the stream index in the packs of an engine.
  *
  * Invariant: a read that runs beside a deletion misses no other entry. A deletion moves the rest of
- * a pack only to larger keys, and a forward scan looks at smaller keys first. Must not know the
- * entries that are still in memory.
+ * a pack only to larger keys, and a forward scan looks at smaller keys first.
  */
 import { Buffer } from 'node:buffer';
 import { defined } from '../../../lib/assert.ts';

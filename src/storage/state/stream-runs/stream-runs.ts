@@ -7,7 +7,7 @@
  * other changes. So a crash loses nothing that the engine would have kept. Collected entries become
  * visible when their write settles, and never before its other changes. Writes run one at a time.
  * The journal stays until the whole run is in the engine, so a merge may take several writes.
- * Must not know records or the log. Layout: src/storage/FORMAT.md, "Runs of the stream index".
+ * Layout: src/storage/FORMAT.md, "Runs of the stream index".
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '../../../lib/assert.ts';

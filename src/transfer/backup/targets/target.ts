@@ -1,6 +1,6 @@
 /**
  * The port for places that hold archives. It asks only for what every object store does alike: no
- * conditional write, no rename and no order of listings. Must not know what the files contain.
+ * conditional write, no rename and no order of listings.
  */
 import type { Clock } from '../../../lib/clock.ts';
 

@@ -37,7 +37,6 @@ export function Marked({ text, sought = '' }: { text: string } & Sought): VNode 
   return <bdi>{parts.map((part, at) => (at % 2 === 0 ? part : <mark>{part}</mark>))}</bdi>;
 }
 
-/** A link to a stream. */
 export function StreamLink({ name, sought = '' }: { name: string } & Sought): VNode {
   return (
     <a href={link('stream', { name })} title={printable(name)}>

@@ -3,7 +3,7 @@
  * persist, and by what was reported as durable.
  *
  * Invariants: `durable` with all pending tasks applied is `issued`. Recovery must find `durable`
- * with a prefix of the pending tasks applied. Must not know the cluster.
+ * with a prefix of the pending tasks applied.
  */
 import type { HardState } from '../../../../src/raft/messages.ts';
 import { EMPTY_HARD_STATE } from '../../../../src/raft/messages.ts';

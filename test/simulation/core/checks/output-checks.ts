@@ -3,7 +3,6 @@
  * the run, against what the disk holds, and against the history of the cluster.
  *
  * Invariant: each Ready results from one input, so its role, term and commit index belong together.
- * Must not know the process, only its outputs.
  */
 import type { HardState } from '../../../../src/raft/messages.ts';
 import { StateType } from '../../../../src/raft/ready.ts';

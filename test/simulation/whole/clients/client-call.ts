@@ -1,6 +1,6 @@
 /**
  * A client's call to a member over the simulated network. Either the answer arrives, or the client
- * times out and does not know the outcome. Must not know what is called.
+ * times out and does not know the outcome.
  */
 import { isStoreError, StoreError } from '../../../../src/domain/errors.ts';
 import type { ComposedPipeline } from '../../../../src/pipeline/create-pipeline.ts';

@@ -5,7 +5,7 @@
  * Invariants, checked whenever a member applies appends: it leaves out no position, unless the
  * event was removed for good; records are byte-equal on all members, except for erased contents;
  * revisions have no gaps; each event id occurs once in streams that are never deleted; `createdAt`
- * never decreases. Must not know clients.
+ * never decreases.
  */
 import type { StoredAppend } from '../../../../src/record/stored-append.ts';
 import { ensure } from '../../virtual/violation.ts';

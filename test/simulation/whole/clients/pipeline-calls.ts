@@ -1,5 +1,5 @@
 /**
- * Performs the operations of simulated clients on a pipeline. Must not know how it is reached.
+ * Performs the operations of simulated clients on a pipeline.
  */
 import type { Append, ExpectedVersion } from '../../../../src/domain/append.ts';
 import { isStoreError } from '../../../../src/domain/errors.ts';

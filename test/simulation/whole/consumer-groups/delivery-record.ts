@@ -1,6 +1,6 @@
 /**
  * What the consumers of the group were given, and what they settled. Judges each delivery when it
- * happens. Must not know members or networks.
+ * happens.
  *
  * A *run* is the time in which one leader serves the consumer group without interruption.
  */

@@ -4,7 +4,7 @@
  * (`LifeModel`).
  *
  * Invariant: every member that has applied a position has the state that this record describes for
- * it. Must not know members or clients.
+ * it.
  */
 import { subjectOf } from '../../../../src/domain/removal/stream-metadata.ts';
 import { decodeObject } from '../../../../src/lib/text/raw-members.ts';

@@ -31,7 +31,8 @@ export async function commandNames(root: string): Promise<string[]> {
 
 /** The settings of server and operator, and the variables, labels and annotations in the source. */
 export async function settingNames(root: string): Promise<string[]> {
-  const server = (await import(join(root, 'src/config/settings.ts'))) as { SETTING_KEYS: string[] };
+  const [settings = ''] = globSync('src/**/config/settings.ts', { cwd: root });
+  const server = (await import(join(root, settings))) as { SETTING_KEYS: string[] };
   const operator = (await import(join(root, 'operator/settings.ts'))) as {
     parseArguments(args: string[], version: string): { text: string };
   };

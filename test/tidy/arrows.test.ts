@@ -190,8 +190,8 @@ const OPERATOR_ARROWS: Readonly<Record<string, readonly string[]>> = {
 };
 
 function folderOf(path: string): string {
-  const [, top = '', below = ''] = path.split('/');
-  return `${top}/${below}` in ARROWS ? `${top}/${below}` : top;
+  const listed = Object.keys(ARROWS).filter((folder) => path.startsWith(`src/${folder}/`));
+  return listed.sort((a, b) => b.length - a.length)[0] ?? path.split('/')[1] ?? '';
 }
 
 function mayImport(from: SourceFile, to: string): boolean {

@@ -41,12 +41,30 @@ it('reads the commits since a base, or the last ones, without a remote', async (
   expect(readChange('', root).commits.at(-1)).toEqual(all[1]);
 });
 
+/** Returns a function that gives today's path of a file of the commit. */
+function renamesSince(commit: string): (path: string) => string {
+  const log = git(
+    ROOT,
+    'log',
+    '--reverse',
+    '-M',
+    '-l0',
+    '--diff-filter=R',
+    '--name-status',
+    '--format=',
+    `${commit}..`,
+  );
+  const renames = linesOf(log).map((line) => line.split('\t'));
+  return (path) => renames.reduce((now, [, from, to = '']) => (now === from ? to : now), path);
+}
+
 it('selects the tests of at least 24 of the last 30 fixes of 0.7.0 from their product files', () => {
+  const renamed = renamesSince('f37e2640');
   const fixes = linesOf(git(ROOT, 'log', '--format=%H %s', '--max-count=300', 'f37e2640'))
     .filter((line) => /^\w+ fix[(:!]/.test(line))
     .map((line) => {
       const head = line.slice(0, line.indexOf(' '));
-      const paths = linesOf(git(ROOT, 'show', '--format=', '--name-only', '--diff-filter=d', head));
+      const paths = linesOf(git(ROOT, 'show', '--format=', '--name-only', '--diff-filter=d', head)).map(renamed);
       return { line, head, paths, tests: paths.filter((path) => path.endsWith('.test.ts')) };
     })
     .filter(({ tests }) => tests.length > 0)

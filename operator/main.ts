@@ -1,9 +1,9 @@
 #!/usr/bin/env node
 /** The process of the operator: settings, logging, signals and exit codes. */
-import { SettingsError } from '../src/config/settings-error.ts';
+import { SettingsError } from '../src/runtime/config/settings-error.ts';
 import { BUILD_VERSION } from '../src/lib/build-info.ts';
 import { keepProcessAlive, systemClock } from '../src/lib/clock.ts';
-import { createPinoLogger } from '../src/telemetry/pino-logger.ts';
+import { createPinoLogger } from '../src/runtime/telemetry/pino-logger.ts';
 import { LeaseLost } from './kubernetes/lease-election.ts';
 import { runOperator } from './run-operator.ts';
 import { loadOperatorSettings, operatorVariables, parseArguments } from './settings.ts';

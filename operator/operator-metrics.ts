@@ -2,7 +2,7 @@
  * Prometheus metrics of the operator. Implements the observers of the other folders.
  */
 import { Counter, Gauge, Histogram } from '@prometheus-io/client';
-import { METRIC_PREFIX, MetricsRegistry, SECONDS_BUCKETS } from '../src/telemetry/metrics/metrics-registry.ts';
+import { METRIC_PREFIX, MetricsRegistry, SECONDS_BUCKETS } from '../src/runtime/telemetry/metrics/metrics-registry.ts';
 import type { ClusterCondition } from './api/cluster-status.ts';
 import type { ControllerObserver } from './controller/controller.ts';
 import type { ReconcileObserver } from './controller/reconciler.ts';

@@ -15,14 +15,14 @@ import {
   rawValueOf,
   textSetting,
   wordSetting,
-} from '../src/config/setting.ts';
-import type { FlagValue, Setting } from '../src/config/setting.ts';
-import { valueWarnings, watchFlags } from '../src/config/warnings/flag-warnings.ts';
-import type { Warn } from '../src/config/warnings/flag-warnings.ts';
-import { SettingsError } from '../src/config/settings-error.ts';
-import { readVariables } from '../src/config/variables.ts';
-import type { Environment, Variables } from '../src/config/variables.ts';
-import { LOG_LEVELS } from '../src/telemetry/logger.ts';
+} from '../src/runtime/config/setting.ts';
+import type { FlagValue, Setting } from '../src/runtime/config/setting.ts';
+import { valueWarnings, watchFlags } from '../src/runtime/config/warnings/flag-warnings.ts';
+import type { Warn } from '../src/runtime/config/warnings/flag-warnings.ts';
+import { SettingsError } from '../src/runtime/config/settings-error.ts';
+import { readVariables } from '../src/runtime/config/variables.ts';
+import type { Environment, Variables } from '../src/runtime/config/variables.ts';
+import { LOG_LEVELS } from '../src/runtime/telemetry/logger.ts';
 
 const SECOND = 1000;
 const PREFIX = 'OPERATOR_';

@@ -7,7 +7,7 @@
 import './cli/start/required-node.js';
 import { isatty } from 'node:tty';
 import { loadProgram } from './cli/start/load-program.ts';
-import { EXIT } from './exit/exit-code.ts';
+import { EXIT } from './runtime/exit/exit-code.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
 
 // Before the program is loaded: restarting after that takes several times as long.

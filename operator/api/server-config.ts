@@ -4,9 +4,9 @@
  * server checks the keys, and the operator the values (`resources/additions/check-additions.ts`).
  */
 import * as z from 'zod';
-import { variableOf } from '../../src/config/setting.ts';
-import { SETTING_KEYS, settingOf } from '../../src/config/settings.ts';
-import type { SettingKey } from '../../src/config/settings.ts';
+import { variableOf } from '../../src/runtime/config/setting.ts';
+import { SETTING_KEYS, settingOf } from '../../src/runtime/config/settings.ts';
+import type { SettingKey } from '../../src/runtime/config/settings.ts';
 import { rules } from './member-settings.ts';
 import type { Rule } from './member-settings.ts';
 

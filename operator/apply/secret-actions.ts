@@ -5,8 +5,8 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { V1Secret } from '@kubernetes/client-node';
-import { createAuthority, issueCertificate, renewAuthority } from '../../src/certificates/issue-certificate.ts';
-import type { Period, Subject } from '../../src/certificates/issue-certificate.ts';
+import { createAuthority, issueCertificate, renewAuthority } from '../../src/runtime/certificates/issue-certificate.ts';
+import type { Period, Subject } from '../../src/runtime/certificates/issue-certificate.ts';
 import { KIND } from '../api/graveyar-cluster.ts';
 import { refOf } from '../kubernetes/object.ts';
 import { certificatesIn, madeSecrets, observeSecrets, readSecrets } from '../observe/cluster-secrets.ts';

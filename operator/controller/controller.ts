@@ -5,7 +5,7 @@
 import type { Clock } from '../../src/lib/clock.ts';
 import { InvariantViolation } from '../../src/lib/assert.ts';
 import { withAnySignal } from '../../src/lib/flow/deadline.ts';
-import type { Logger } from '../../src/telemetry/logger.ts';
+import type { Logger } from '../../src/runtime/telemetry/logger.ts';
 import { LeaseLost } from '../kubernetes/lease-election.ts';
 import type { ObjectRef } from '../kubernetes/object.ts';
 import { WorkQueue } from '../kubernetes/work-queue.ts';

@@ -11,7 +11,7 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../src/lib/clock.ts';
-import type { Logger } from '../../src/telemetry/logger.ts';
+import type { Logger } from '../../src/runtime/telemetry/logger.ts';
 import { InvalidCluster } from '../api/graveyar-cluster.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';

@@ -3,7 +3,7 @@
  */
 import type { Grant } from '../../src/client/access-client.ts';
 import { printGrant } from '../../src/security/grant-text.ts';
-import { coversPattern, includes, matches } from '../../src/security/role.ts';
+import { coversPattern, includes, matches } from '../../src/domain/access/role.ts';
 import type { AccessRule } from '../api/users/grants.ts';
 
 /** What `metadata` can give to any user through an ACL, besides itself. */

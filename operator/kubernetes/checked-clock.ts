@@ -4,7 +4,7 @@
  * last agreed. If they have never agreed, the API server's counts.
  */
 import type { Clock } from '../../src/lib/clock.ts';
-import type { Logger } from '../../src/telemetry/logger.ts';
+import type { Logger } from '../../src/runtime/telemetry/logger.ts';
 
 /** Clocks agree within this time, because the header has whole seconds and may be read late. */
 export const AGREEMENT_MILLIS = 10_000;

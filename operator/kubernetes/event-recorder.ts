@@ -7,7 +7,7 @@
  */
 import type { Clock } from '../../src/lib/clock.ts';
 import { dropOldest } from '../../src/lib/collections/drop-oldest.ts';
-import type { Logger } from '../../src/telemetry/logger.ts';
+import type { Logger } from '../../src/runtime/telemetry/logger.ts';
 import { isApiError } from './api-error.ts';
 import { namespacedKind } from './kind.ts';
 import type { KubernetesApi } from './kubernetes-api.ts';

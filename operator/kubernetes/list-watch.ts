@@ -9,7 +9,7 @@
  */
 import type { Clock } from '../../src/lib/clock.ts';
 import { delay } from '../../src/lib/clock.ts';
-import type { Logger } from '../../src/telemetry/logger.ts';
+import type { Logger } from '../../src/runtime/telemetry/logger.ts';
 import { ApiError, isApiError } from './api-error.ts';
 import { backoffMillis } from '../../src/lib/flow/backoff.ts';
 import type { BackoffRange } from '../../src/lib/flow/backoff.ts';

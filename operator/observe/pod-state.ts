@@ -2,7 +2,7 @@
  * Derives the state of a pod from its status. Knows nothing of the member inside.
  * A time far in the future counts as old, because the node's clock was ahead then.
  */
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import type { ObservedPod } from '../plan/observed.ts';
 import { CONTAINER, INIT_CONTAINER } from '../resources/names.ts';
 import type { ContainerStatus, Pod } from './kinds.ts';

@@ -1,7 +1,7 @@
 /**
  * Reads a Secret, and explains why it cannot be read.
  */
-import { pemOf } from '../../src/net/tls/pem.ts';
+import { pemOf } from '../../src/runtime/net/tls/pem.ts';
 import { isApiError } from '../kubernetes/api-error.ts';
 import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts';
 import { keyOf } from '../kubernetes/object.ts';

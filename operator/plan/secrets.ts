@@ -3,9 +3,9 @@
  * whose `ownerReferences` do not match `spec.storage.whenDeleted`. Pure.
  *
  * Members and clients notice a changed Secret by themselves, and each trusts a new authority before
- * the first one presents a certificate signed by it (`src/net/tls/tls-rotation.ts`). So a new
- * authority and a new certificate can be written at once, as long as the old authority stays in the
- * bundle.
+ * the first one presents a certificate signed by it (`src/runtime/net/tls/tls-rotation.ts`). So a
+ * new authority and a new certificate can be written at once, as long as the old authority stays in
+ * the bundle.
  */
 
 /** An authority, as the operator found it. Times are in milliseconds since the epoch. */

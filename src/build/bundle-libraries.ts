@@ -8,7 +8,7 @@ import { build } from 'esbuild';
 import { ROOT } from './checkout.ts';
 import { notices } from './notices.ts';
 
-for (const entry of ['operator/kubernetes/client-library.ts', 'src/transfer/backup/targets/azure-library.ts']) {
+for (const entry of ['operator/kubernetes/client-library.ts', 'src/backup/targets/azure-library.ts']) {
   const outdir = join(ROOT, 'dist', dirname(entry));
   const { metafile } = await build({
     absWorkingDir: ROOT,

@@ -3,8 +3,8 @@
  */
 import { access, constants } from 'node:fs/promises';
 import type { Command } from 'commander';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure } from '../exit/failure.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../runtime/exit/failure.ts';
 import { CommandProgress } from './progress.ts';
 import { grouped } from './table.ts';
 import { write, writeJson } from './terminal.ts';

@@ -5,12 +5,12 @@
 import { readFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import type { ClientOptions } from '../client/index.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure } from '../exit/failure.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../runtime/exit/failure.ts';
 import { secretText } from '../lib/text/secret-text.ts';
 import type { Terminal } from './terminal.ts';
-import type { Warn } from '../config/warnings/flag-warnings.ts';
-import { parseWord } from '../config/word.ts';
+import type { Warn } from '../runtime/config/warnings/flag-warnings.ts';
+import { parseWord } from '../runtime/config/word.ts';
 
 /** The flags of {@link addCredentialFlags}, as commander passes them. */
 export interface CredentialFlags {

@@ -7,10 +7,10 @@ import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import type { ClientTls, ClientTlsFiles } from '../client/index.ts';
-import { TLS_FILES } from '../config/tls-directory.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure } from '../exit/failure.ts';
-import { certificatesOf, chainOf, privateKeyOf } from '../net/tls/pem.ts';
+import { TLS_FILES } from '../runtime/config/tls-directory.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../runtime/exit/failure.ts';
+import { certificatesOf, chainOf, privateKeyOf } from '../runtime/net/tls/pem.ts';
 import type { Terminal } from './terminal.ts';
 
 /** The flags of {@link addTlsFlags}, as commander passes them. */

@@ -3,12 +3,12 @@
  * `graveyar serve --storage cql`.
  */
 import type { Command } from 'commander';
-import { UNSYNCED } from '../config/exposure.ts';
-import { loadSettings } from '../config/load-settings.ts';
-import { optionOf, variableOf } from '../config/setting.ts';
-import type { FlagValue } from '../config/setting.ts';
-import { SETTING_KEYS, settingOf } from '../config/settings.ts';
-import type { SettingKey, Settings } from '../config/settings.ts';
+import { UNSYNCED } from '../runtime/config/exposure.ts';
+import { loadSettings } from '../runtime/config/load-settings.ts';
+import { optionOf, variableOf } from '../runtime/config/setting.ts';
+import type { FlagValue } from '../runtime/config/setting.ts';
+import { SETTING_KEYS, settingOf } from '../runtime/config/settings.ts';
+import type { SettingKey, Settings } from '../runtime/config/settings.ts';
 import { countArgument } from './server-address.ts';
 import { warningsTo, write } from './terminal.ts';
 import type { Terminal } from './terminal.ts';

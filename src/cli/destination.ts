@@ -6,8 +6,8 @@ import { DEFAULT_PORT } from '../client/connection/addresses.ts';
 import { readConnectionDirectory } from '../client/connection/connection-directory.ts';
 import { isConnectionString, parseDestination } from '../client/connection/connection-string.ts';
 import type { Destination } from '../client/connection/connection-string.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure } from '../exit/failure.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../runtime/exit/failure.ts';
 import { warningsTo } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
 

@@ -4,10 +4,10 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { CallOptions, IndexesClient } from '../client/index.ts';
-import { listArgument } from '../config/warnings/flag-warnings.ts';
+import { listArgument } from '../runtime/config/warnings/flag-warnings.ts';
 import { describeIndex, describeSize, describeState } from '../domain/query/index-definition.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure } from '../exit/failure.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../runtime/exit/failure.ts';
 import { delay } from '../lib/clock.ts';
 import { describeDuration } from '../lib/text/quantities.ts';
 import { sizeText } from './backup/archive-flags.ts';

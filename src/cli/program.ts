@@ -3,10 +3,10 @@
  * code, and a failure into a message on standard error.
  */
 import { Command, CommanderError } from 'commander';
-import { valueWarnings, watchFlags } from '../config/warnings/flag-warnings.ts';
-import { ENVIRONMENT_PREFIX, withoutEmpty } from '../config/variables.ts';
-import { EXIT, EXIT_CODE_HELP, interruptionCode } from '../exit/exit-code.ts';
-import { describeFailure } from '../exit/failure.ts';
+import { valueWarnings, watchFlags } from '../runtime/config/warnings/flag-warnings.ts';
+import { ENVIRONMENT_PREFIX, withoutEmpty } from '../runtime/config/variables.ts';
+import { EXIT, EXIT_CODE_HELP, interruptionCode } from '../runtime/exit/exit-code.ts';
+import { describeFailure } from '../runtime/exit/failure.ts';
 import { BUILD } from '../lib/build-info.ts';
 import { formatEventTime, relativeTimeOf } from './events/event-time.ts';
 import { withGuardedOutput } from './guarded-output.ts';

@@ -6,7 +6,7 @@ import { DEFAULT_PORT } from '../client/connection/addresses.ts';
 import { overrideOptions } from '../client/connection/connection-string.ts';
 import { GraveyarClient } from '../client/index.ts';
 import type { ClientOptions } from '../client/client-options.ts';
-import { parseDuration } from '../config/duration.ts';
+import { parseDuration } from '../runtime/config/duration.ts';
 import { KEY_WARNINGS } from '../domain/query/key-warnings.ts';
 import { addCredentialFlags, readCredentials } from './client-credentials.ts';
 import type { CredentialFlags } from './client-credentials.ts';

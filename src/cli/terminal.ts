@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { addAbortSignal } from 'node:stream';
 import type { Readable, Writable } from 'node:stream';
-import { stopIfInterrupted } from '../exit/failure.ts';
+import { stopIfInterrupted } from '../runtime/exit/failure.ts';
 import type { Clock } from '../lib/clock.ts';
 import { printable } from '../lib/text/printable.ts';
 

@@ -3,8 +3,8 @@
  */
 import { reclaimableBelow } from '../domain/removal/archive-checkpoint.ts';
 import { BUILD_VERSION } from '../lib/build-info.ts';
-import type { MemberInfo } from '../ports/cluster-admin.ts';
-import type { QuarantineReason } from '../ports/member-health.ts';
+import type { MemberInfo } from '../storage/ports/cluster-admin.ts';
+import type { QuarantineReason } from '../storage/ports/member-health.ts';
 import { IndexBuilder } from '../storage/indexes/index-builder.ts';
 import { localIndexStore } from '../storage/indexes/local-index-store.ts';
 import { ReclaimForecast } from '../storage/reclaim/reclaim-forecast.ts';

@@ -3,10 +3,10 @@
  * member: events are still erased, and space is freed, once the damage is gone.
  */
 import type { Clock } from '../lib/clock.ts';
-import { isDamage } from '../record/corruption.ts';
+import { isDamage } from '../storage/record/corruption.ts';
 import type { Reclaimer } from '../storage/reclaim/reclaimer.ts';
-import { keepTrying } from '../telemetry/keep-trying.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import { keepTrying } from '../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 import type { Failure } from './driver/failure.ts';
 import type { Quarantine } from './quarantine.ts';
 

@@ -3,10 +3,10 @@
  */
 import type { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
-import type { MemberInfo } from '../ports/cluster-admin.ts';
+import type { MemberInfo } from '../storage/ports/cluster-admin.ts';
 import type { EngineLimits } from '../storage/rocks/rocks-key-value.ts';
-import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import type { ClusterObserver } from '../runtime/telemetry/cluster-observer.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 import type { DriverSettings } from './driver/settings.ts';
 import type { Transport } from './transport.ts';
 

@@ -10,9 +10,9 @@ import type { Clock } from '../lib/clock.ts';
 import type { DataDirectory } from '../storage/files/directory/data-directory.ts';
 import { discardedPath, keepDiscarded, removeDiscarded } from '../storage/files/directory/discarded-data.ts';
 import { nodeFileSystem } from '../storage/files/node-file-system.ts';
-import type { Store } from '../ports/store.ts';
-import type { Logger } from '../telemetry/logger.ts';
-import { keepTrying } from '../telemetry/keep-trying.ts';
+import type { Store } from '../storage/ports/store.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
+import { keepTrying } from '../runtime/telemetry/keep-trying.ts';
 import type { MemberDisk } from './disk/member-disk.ts';
 
 const RETRY_MILLIS = 1000;

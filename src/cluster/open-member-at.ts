@@ -5,10 +5,10 @@
 import { FEATURE_LEVEL } from '../domain/feature-level.ts';
 import { systemClock, yieldToEventLoop } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
-import type { MemberInfo } from '../ports/cluster-admin.ts';
-import type { ReplicatedNode } from '../ports/replicated-node.ts';
-import { SILENT_CLUSTER } from '../telemetry/cluster-observer.ts';
-import { silentLogger } from '../telemetry/logger.ts';
+import type { MemberInfo } from '../storage/ports/cluster-admin.ts';
+import type { ReplicatedNode } from '../storage/ports/replicated-node.ts';
+import { SILENT_CLUSTER } from '../runtime/telemetry/cluster-observer.ts';
+import { silentLogger } from '../runtime/telemetry/logger.ts';
 import type { MemberStart } from './rollback-detection/attestation.ts';
 import { ENDLESS_DISK } from './disk/member-disk.ts';
 import type { MemberDisk } from './disk/member-disk.ts';

@@ -8,9 +8,9 @@
  */
 import { StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
-import type { MemberInfo } from '../ports/cluster-admin.ts';
-import type { QuarantineReason } from '../ports/member-health.ts';
-import { findingOf, isDamage } from '../record/corruption.ts';
+import type { MemberInfo } from '../storage/ports/cluster-admin.ts';
+import type { QuarantineReason } from '../storage/ports/member-health.ts';
+import { findingOf, isDamage } from '../storage/record/corruption.ts';
 import { BUNDLE_DIRECTORY } from '../storage/files/directory/create-directory.ts';
 import { textFile } from '../storage/files/directory/text-file.ts';
 import { EventState } from '../storage/state/event-state.ts';
@@ -18,8 +18,8 @@ import type { KeyValue } from '../storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../storage/key-value/memory-key-value.ts';
 import { MemoryFileSystem } from '../storage/files/memory-file-system.ts';
 import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
-import { FailureLog } from '../telemetry/keep-trying.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import { FailureLog } from '../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 import { PeerRecords } from './rollback-detection/peer-records.ts';
 import type { Configuration } from './membership/configuration.ts';
 import { encodeConfiguration } from './membership/configuration.ts';

@@ -7,10 +7,10 @@
  */
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { STUCK_CAUSES } from '../domain/stuck-member.ts';
-import type { QuarantineKind, QuarantineReason } from '../ports/member-health.ts';
-import { isDamage } from '../record/corruption.ts';
-import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import type { QuarantineKind, QuarantineReason } from '../storage/ports/member-health.ts';
+import { isDamage } from '../storage/record/corruption.ts';
+import type { ClusterObserver } from '../runtime/telemetry/cluster-observer.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 
 /** Kinds of members whose log is not the one that the other members know. */
 const WITHOUT_LOG: ReadonlySet<QuarantineKind> = new Set(['set-back', 'diverged-log', 'unreadable', 'disk-full']);

@@ -3,7 +3,7 @@
  * not written in one step, so the log may have a snapshot that the state does not have yet.
  */
 import { StoreError } from '../domain/errors.ts';
-import type { MemberInfo } from '../ports/cluster-admin.ts';
+import type { MemberInfo } from '../storage/ports/cluster-admin.ts';
 import { SNAPSHOT_TEMPORARILY_UNAVAILABLE } from '../raft/log/storage.ts';
 import type { Snapshot } from '../raft/messages.ts';
 import type { EventState } from '../storage/state/event-state.ts';

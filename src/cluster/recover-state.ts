@@ -6,8 +6,8 @@
  * again. If the Raft log lacks such entries, the write-ahead logs stay as they are.
  */
 import { StoreError } from '../domain/errors.ts';
-import { silentLogger } from '../telemetry/logger.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import { silentLogger } from '../runtime/telemetry/logger.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 import type { DataDirectoryPaths } from '../storage/files/directory/create-directory.ts';
 import { nodeFileSystem } from '../storage/files/node-file-system.ts';
 import type { KeyValue } from '../storage/key-value/key-value.ts';

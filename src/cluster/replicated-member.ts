@@ -2,11 +2,11 @@
  * One running member of a cluster. The driver reports changes to it, and it passes them on to the
  * parts in a fixed order. `assemble-member.ts` constructs the parts.
  */
-import type { Overrun } from '../ports/backups.ts';
+import type { Overrun } from '../storage/ports/backups.ts';
 import { assembleMember } from './assemble-member.ts';
 import type { MemberParts, RunningParts } from './assemble-member.ts';
 import { notServing } from '../domain/errors.ts';
-import type { ClusterAdmin } from '../ports/cluster-admin.ts';
+import type { ClusterAdmin } from '../storage/ports/cluster-admin.ts';
 import type { DriverListener } from './driver/ports.ts';
 import { keepBundling } from './keep-bundling.ts';
 import { keepReclaiming } from './keep-reclaiming.ts';
@@ -17,7 +17,7 @@ import { useAddressFallback } from './membership/address-fallback.ts';
 import type { Configuration } from './membership/configuration.ts';
 import { configurationFields } from './membership/configuration.ts';
 import { findCluster } from './membership/joining/find-cluster.ts';
-import type { ReplicatedNode } from '../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../storage/ports/replicated-node.ts';
 import { ReplicatedStore } from './replicated-store.ts';
 import type { ConnectionListener, Transport } from './transport.ts';
 

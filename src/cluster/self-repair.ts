@@ -8,7 +8,7 @@
  */
 import * as z from 'zod';
 import { decodeChecked, encodeChecked } from '../lib/text/checked-json.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 import type { CopySize } from './disk/copy-size.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
 import type { Quarantine } from './quarantine.ts';

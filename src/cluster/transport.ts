@@ -13,7 +13,7 @@
  * A member of the configuration that belongs to no cluster yet is offered the key first ({@link
  * AdoptionService.adopt}).
  */
-import type { MemberInfo } from '../ports/cluster-admin.ts';
+import type { MemberInfo } from '../storage/ports/cluster-admin.ts';
 import type { Message } from '../raft/messages.ts';
 import type { ClusterCredentials } from './membership/cluster-secrets.ts';
 import type { Introduction } from './membership/member.ts';
@@ -37,7 +37,7 @@ export interface SnapshotChunk {
   readonly firstPosition: number;
   readonly endPosition: number;
   /**
-   * A group in the store's own encoding (src/record/group.ts), about a mebibyte or one
+   * A group in the store's own encoding (src/storage/record/group.ts), about a mebibyte or one
    * large record. The receiver owns it.
    */
   readonly bytes: Uint8Array;

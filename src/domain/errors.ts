@@ -4,10 +4,10 @@
  *
  * When you add a code, the compiler leads you through the places that must know it: whether to
  * retry (below), the gRPC status and details (src/wire/error-details.ts), the SDK's error class
- * (src/client/error-from-status.ts), the exit code (src/exit/failure.ts), the manual's advice
- * (src/build/reference/errors-page.ts), and the test of them all (test/unit/wire/status.test.ts).
- * Check `REFUSALS` (src/client/connection/retries.ts) and `TEMPORARY`
- * (src/jobs/consumer-groups/state/checkpoint-stream.ts) by hand.
+ * (src/client/error-from-status.ts), the exit code (src/runtime/exit/failure.ts), the manual's
+ * advice (src/build/reference/errors-page.ts), and the test of them all
+ * (test/unit/wire/status.test.ts). Check `REFUSALS` (src/client/connection/retries.ts) and
+ * `TEMPORARY` (src/jobs/consumer-groups/state/checkpoint-stream.ts) by hand.
  */
 import type { StoreIdentity } from './store-identity.ts';
 import { withSubcode } from './subcode.ts';

@@ -2,20 +2,20 @@
  * The gRPC server: options, start and stop. Composes the other files of this folder, and defines
  * the order of the steps of a stop.
  */
-import type { Backups } from '../ports/backups.ts';
-import type { ClusterAdmin } from '../ports/cluster-admin.ts';
+import type { Backups } from '../storage/ports/backups.ts';
+import type { ClusterAdmin } from '../storage/ports/cluster-admin.ts';
 import type { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
 import type { InvariantViolation } from '../lib/assert.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
-import { ConnectionGate } from '../net/connection-gate.ts';
-import type { BoundAddress } from '../net/listen.ts';
-import type { TlsSource } from '../net/tls/tls-source.ts';
+import { ConnectionGate } from '../runtime/net/connection-gate.ts';
+import type { BoundAddress } from '../runtime/net/listen.ts';
+import type { TlsSource } from '../runtime/net/tls/tls-source.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
-import type { CallObserver } from '../telemetry/call-observer.ts';
-import { noCallObserver } from '../telemetry/call-observer.ts';
-import type { Logger } from '../telemetry/logger.ts';
-import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
+import type { CallObserver } from '../runtime/telemetry/call-observer.ts';
+import { noCallObserver } from '../runtime/telemetry/call-observer.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
+import { RepeatedWarnings } from '../runtime/telemetry/repeated-warnings.ts';
 import { groupsForCalls } from './access/groups-for-calls.ts';
 import { CallGate } from './access/call-gate.ts';
 import { Rehashes } from './access/rehashes.ts';

@@ -4,11 +4,11 @@
 import { defined } from '../lib/assert.ts';
 import type { InvariantViolation } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
-import type { ClosedConnection, ConnectionGateOptions } from '../net/connection-gate.ts';
-import type { TlsSource } from '../net/tls/tls-source.ts';
+import type { ClosedConnection, ConnectionGateOptions } from '../runtime/net/connection-gate.ts';
+import type { TlsSource } from '../runtime/net/tls/tls-source.ts';
 import type { AccessControl } from '../security/access-control.ts';
-import type { Logger } from '../telemetry/logger.ts';
-import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
+import { RepeatedWarnings } from '../runtime/telemetry/repeated-warnings.ts';
 import { openTransport } from './grpc-js/call-transport.ts';
 import type { TransportSettings } from './grpc-js/call-transport.ts';
 import { startCall } from './calls/start-call.ts';

@@ -14,8 +14,8 @@ import { Backoff } from '../lib/flow/backoff.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
-import { FailureLog } from '../telemetry/keep-trying.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import { FailureLog } from '../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 
 const BACKOFF = { first: 50, longest: 5_000 };
 /** Errors after which the same append may succeed on this member. */

@@ -7,8 +7,8 @@
 import { isStoreError, notLeader, notServing } from '../domain/errors.ts';
 import { delay } from '../lib/clock.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
-import { FailureLog } from '../telemetry/keep-trying.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import { FailureLog } from '../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 
 /** Who leads the cluster. `ClusterAdmin` implements it. */
 export interface Leadership {

@@ -4,7 +4,7 @@
 import { streamPrefixOf } from '../domain/query/filter.ts';
 import type { Filter } from '../domain/query/filter.ts';
 import { isSystemStream, metadataStreamOf, subjectOf } from '../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../ports/store-reads.ts';
+import type { StoreReads } from '../storage/ports/store-reads.ts';
 
 /** Without metadata, no event of the source was ever removed. That saves most stores the search. */
 export async function mayHaveMetadata(store: StoreReads, filter: Filter | null): Promise<boolean> {

@@ -9,7 +9,7 @@ import { readDocument } from '../domain/removal/metadata-document.ts';
 import { forksIn, isSameStore, LINEAGE_STREAM, sharedWith } from '../domain/store-identity.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
 import { defined } from '../lib/assert.ts';
-import type { StoreReads } from '../ports/store-reads.ts';
+import type { StoreReads } from '../storage/ports/store-reads.ts';
 import type { AllRead, StreamRead, SubscriptionTarget } from './event-pipeline.ts';
 import { awaitCatchUp } from './read/consistency.ts';
 import type { ConsistencyParts } from './read/consistency.ts';

@@ -9,10 +9,10 @@ import type { Filter } from '../domain/query/filter.ts';
 import type { SearchFindings } from '../domain/query/search-findings.ts';
 import type { Search } from '../domain/query/search.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
-import type { ReadDirection, StoreReads, StreamDocument, StreamSummary } from '../ports/store-reads.ts';
-import type { PageItem } from '../record/removed-records.ts';
+import type { ReadDirection, StoreReads, StreamDocument, StreamSummary } from '../storage/ports/store-reads.ts';
+import type { PageItem } from '../storage/record/removed-records.ts';
 
-export { LOAD_BYTES_MAX } from '../ports/store-reads.ts';
+export { LOAD_BYTES_MAX } from '../storage/ports/store-reads.ts';
 export type { StreamDocument };
 
 /** How fresh a read must be. */

@@ -7,8 +7,8 @@
  */
 import { canonicalQuery } from '../domain/query/query.ts';
 import type { Query } from '../domain/query/query.ts';
-import { isShortQuery } from '../ports/store-reads.ts';
-import type { Store } from '../ports/store.ts';
+import { isShortQuery } from '../storage/ports/store-reads.ts';
+import type { Store } from '../storage/ports/store.ts';
 
 /** The positions from <= position < end. */
 export interface Gap {

@@ -5,8 +5,8 @@
 import { isStoreError, notServing } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import { withDeadline } from '../lib/flow/deadline.ts';
-import type { ClusterAdmin } from '../ports/cluster-admin.ts';
-import type { Store } from '../ports/store.ts';
+import type { ClusterAdmin } from '../storage/ports/cluster-admin.ts';
+import type { Store } from '../storage/ports/store.ts';
 import type { ComposedPipeline } from './create-pipeline.ts';
 
 /** How long to wait for the confirmation of leadership. No new events are archived meanwhile. */

@@ -12,9 +12,9 @@ import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
 import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
 import { decodeObject } from '../lib/text/raw-members.ts';
 import type { StoredPassword } from './authentication/password-hasher.ts';
-import type { DefaultAclChange } from './default-acl.ts';
-import { ACTIONS } from './role.ts';
-import type { AccessAction, StoredGrant, StoredRole } from './role.ts';
+import type { DefaultAclChange } from '../domain/access/default-acl.ts';
+import { ACTIONS } from '../domain/access/role.ts';
+import type { AccessAction, StoredGrant, StoredRole } from '../domain/access/role.ts';
 
 /** The streams. Only the Access service appends to them. */
 export const ACCESS_STREAMS = ['$users', '$roles', '$tokens'] as const;

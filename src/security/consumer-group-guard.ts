@@ -16,10 +16,10 @@ import {
   mayTouch,
   mayTouchSource,
   NEEDS,
-} from './decide.ts';
+} from '../domain/access/decide.ts';
 import type { GuardedCaller } from './guarded-pipeline.ts';
 import type { OpenOperations } from './open-operations.ts';
-import type { GroupAction } from './role.ts';
+import type { GroupAction } from '../domain/access/role.ts';
 
 interface GroupGuardParts {
   readonly acls: StreamAcls;

@@ -3,11 +3,11 @@
  * each folds the same events.
  */
 import type { AccessChange, StoredToken, StoredUser } from './access-events.ts';
-import type { Rights } from './decide.ts';
-import { changedDefaults } from './default-acl.ts';
-import type { DefaultAcl } from './default-acl.ts';
-import { BUILT_IN_ROLES } from './role.ts';
-import type { StoredRole } from './role.ts';
+import type { Rights } from '../domain/access/decide.ts';
+import { changedDefaults } from '../domain/access/default-acl.ts';
+import type { DefaultAcl } from '../domain/access/default-acl.ts';
+import { BUILT_IN_ROLES } from '../domain/access/role.ts';
+import type { StoredRole } from '../domain/access/role.ts';
 
 /** A user, defined in the store or externally. */
 export type RoleHolder = Pick<StoredUser, 'name' | 'roles'>;

@@ -7,7 +7,7 @@ import type { RecordedEvent } from '../domain/event.ts';
 import { unlessAborted } from '../lib/flow/deadline.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import type { SystemStream } from '../pipeline/system/system-stream.ts';
-import type { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
+import type { RepeatedWarnings } from '../runtime/telemetry/repeated-warnings.ts';
 import { ACCESS_STREAMS, decodeChange } from './access-events.ts';
 import type { AccessStream } from './access-events.ts';
 import type { AccessDirectory } from './directory.ts';

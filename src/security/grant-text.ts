@@ -1,7 +1,7 @@
 /**
  * Grants as people write them in the command and on the page: `read,append on orders-*`. Pure.
  */
-import { ALL_STREAMS, isClusterAction } from './role.ts';
+import { ALL_STREAMS, isClusterAction } from '../domain/access/role.ts';
 
 interface WrittenGrant {
   readonly actions: readonly string[];

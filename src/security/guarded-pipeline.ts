@@ -44,11 +44,11 @@ import {
   mayTouchAll,
   mayTouchSome,
   NEEDS,
-} from './decide.ts';
-import type { Rights, StreamNeed } from './decide.ts';
-import { viewOf } from './default-acl.ts';
+} from '../domain/access/decide.ts';
+import type { Rights, StreamNeed } from '../domain/access/decide.ts';
+import { viewOf } from '../domain/access/default-acl.ts';
 import type { CatchUp, OpenOperations } from './open-operations.ts';
-import type { AccessAction } from './role.ts';
+import type { AccessAction } from '../domain/access/role.ts';
 
 /** What the guarded pipelines of all callers share. */
 export interface GuardParts {

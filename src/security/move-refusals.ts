@@ -3,8 +3,8 @@
  */
 import { notServing, permissionDenied, StoreError } from '../domain/errors.ts';
 import type { MoveState } from '../domain/move/record.ts';
-import { awaitsMove, rightsWithMove } from './decide.ts';
-import type { Rights } from './decide.ts';
+import { awaitsMove, rightsWithMove } from '../domain/access/decide.ts';
+import type { Rights } from '../domain/access/decide.ts';
 
 const MOVING =
   'a move from another store is not complete, so only administrators may use this store; to complete the move, run "graveyar import --from" to its end, without --events-only';

@@ -7,7 +7,7 @@
  */
 import type { JwtRules } from './authentication/jwt/jwt-verifier.ts';
 import type { Caller } from './caller.ts';
-import type { Rights } from './decide.ts';
+import type { Rights } from '../domain/access/decide.ts';
 import type { AccessDirectory } from './directory.ts';
 
 export interface Owner {

@@ -3,17 +3,17 @@
  * store is then probably on a volume that is not mounted, and a second store would repeat its
  * decisions, such as the number of the first invoice.
  */
-import type { Settings } from '../config/settings.ts';
+import type { Settings } from '../runtime/config/settings.ts';
 import { isStoreError, notServing, StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import { withDeadline } from '../lib/flow/deadline.ts';
 import { describeDuration } from '../lib/text/quantities.ts';
-import { keepTrying } from '../telemetry/keep-trying.ts';
-import type { Logger } from '../telemetry/logger.ts';
-import { surveyTarget } from '../transfer/backup/open-archive.ts';
-import type { Survey } from '../transfer/backup/open-archive.ts';
-import { openTarget } from '../transfer/backup/targets/open-target.ts';
+import { keepTrying } from '../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
+import { surveyTarget } from '../backup/open-archive.ts';
+import type { Survey } from '../backup/open-archive.ts';
+import { openTarget } from '../backup/targets/open-target.ts';
 import type { Readiness } from './readiness.ts';
 
 const ANSWER_MILLIS = 10_000;

@@ -10,9 +10,9 @@
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import type { Clock } from '../lib/clock.ts';
 import { isOutOfSpace } from '../storage/files/out-of-space.ts';
-import type { Logger } from '../telemetry/logger.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { describeFailure } from '../exit/failure.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { describeFailure } from '../runtime/exit/failure.ts';
 import { whenAborted } from '../lib/flow/abort.ts';
 
 /**

@@ -8,9 +8,9 @@
 import type { PeerCertificate } from 'node:tls';
 import type { MemberAddresses } from '../cluster/member-options.ts';
 import { certificateProblem, clusterWildcard } from '../cluster/peer/handshake/member-certificate.ts';
-import { clientAddressOf, peerAddressOf, peerHostOf, peerPortOf } from '../config/advertised.ts';
-import type { Settings } from '../config/settings.ts';
-import { isEverywhere, isLoopback, parseHostPort, printHostPort } from '../net/host-port.ts';
+import { clientAddressOf, peerAddressOf, peerHostOf, peerPortOf } from '../runtime/config/advertised.ts';
+import type { Settings } from '../runtime/config/settings.ts';
+import { isEverywhere, isLoopback, parseHostPort, printHostPort } from '../runtime/net/host-port.ts';
 
 /**
  * Returns one or two pairs of addresses, in the order in which to try them. If the member

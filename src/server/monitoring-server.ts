@@ -2,22 +2,22 @@
  * The HTTP ports of a server. The metrics port serves metrics and probes. It also serves the page
  * and the HTTP API, unless `--web-port` gives them a port of their own.
  */
-import { clientAddressOf } from '../config/advertised.ts';
-import type { Settings } from '../config/settings.ts';
-import { listenFailure } from '../exit/failure.ts';
+import { clientAddressOf } from '../runtime/config/advertised.ts';
+import type { Settings } from '../runtime/config/settings.ts';
+import { listenFailure } from '../runtime/exit/failure.ts';
 import type { CallHandlers } from '../grpc/calls/start-call.ts';
 import { BUILD } from '../lib/build-info.ts';
 import type { Clock } from '../lib/clock.ts';
-import type { BoundAddress } from '../net/listen.ts';
-import { optionalTls } from '../net/tls/optional-tls.ts';
-import type { ClusterAdmin } from '../ports/cluster-admin.ts';
+import type { BoundAddress } from '../runtime/net/listen.ts';
+import { optionalTls } from '../runtime/net/tls/optional-tls.ts';
+import type { ClusterAdmin } from '../storage/ports/cluster-admin.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
-import { createHttpServer } from '../telemetry/http-server.ts';
-import type { HttpServer, HttpServerOptions } from '../telemetry/http-server.ts';
-import type { LogFields, Logger } from '../telemetry/logger.ts';
-import { createMemberMetrics } from '../telemetry/metrics/member-metrics.ts';
-import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
+import { createHttpServer } from '../runtime/telemetry/http-server.ts';
+import type { HttpServer, HttpServerOptions } from '../runtime/telemetry/http-server.ts';
+import type { LogFields, Logger } from '../runtime/telemetry/logger.ts';
+import { createMemberMetrics } from '../runtime/telemetry/metrics/member-metrics.ts';
+import type { MetricsRegistry } from '../runtime/telemetry/metrics/metrics-registry.ts';
 import { History } from '../web/history.ts';
 import { WebHandler } from '../web/web-handler.ts';
 import type { ServerTls } from './access/open-tls.ts';

@@ -3,10 +3,10 @@
  * archive with its metrics, and the archiver if the server has a target.
  */
 import { resolve } from 'node:path';
-import type { Settings } from '../config/settings.ts';
+import type { Settings } from '../runtime/config/settings.ts';
 import type { ArchiveSettings } from '../domain/removal/archive-checkpoint.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure } from '../exit/failure.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../runtime/exit/failure.ts';
 import { ArchiveWatch } from '../jobs/archive/archive-watch.ts';
 import { startArchiver } from '../jobs/archive/archiver.ts';
 import { ErasureReads } from '../jobs/archive/erasure-reads.ts';
@@ -16,15 +16,15 @@ import type { Contact } from '../pipeline/contact.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import { createRecordReads } from '../pipeline/read/read-records.ts';
 import { storeTime } from '../pipeline/store-time.ts';
-import type { Backups } from '../ports/backups.ts';
-import type { ReplicatedNode } from '../ports/replicated-node.ts';
+import type { Backups } from '../storage/ports/backups.ts';
+import type { ReplicatedNode } from '../storage/ports/replicated-node.ts';
 import { meterReads } from '../storage/metered-store.ts';
-import type { Logger } from '../telemetry/logger.ts';
-import { createArchiveMetrics } from '../telemetry/metrics/archive-metrics.ts';
-import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
-import { readKeyFile } from '../transfer/backup/format/encryption.ts';
-import { openTarget, parseTarget } from '../transfer/backup/targets/open-target.ts';
-import { urlOf } from '../transfer/backup/targets/target.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
+import { createArchiveMetrics } from '../runtime/telemetry/metrics/archive-metrics.ts';
+import type { MetricsRegistry } from '../runtime/telemetry/metrics/metrics-registry.ts';
+import { readKeyFile } from '../backup/format/encryption.ts';
+import { openTarget, parseTarget } from '../backup/targets/open-target.ts';
+import { urlOf } from '../backup/targets/target.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 

@@ -3,9 +3,9 @@
  */
 import type { RemovalSettings } from '../storage/cql/removal/remover.ts';
 import { openCqlNode } from '../storage/cql/server/open-cql-node.ts';
-import type { ReplicatedNode } from '../ports/replicated-node.ts';
-import { clientAddressOf } from '../config/advertised.ts';
-import type { Settings } from '../config/settings.ts';
+import type { ReplicatedNode } from '../storage/ports/replicated-node.ts';
+import { clientAddressOf } from '../runtime/config/advertised.ts';
+import type { Settings } from '../runtime/config/settings.ts';
 import { agreeOnConsistency } from '../storage/cql/driver/agreed-consistency.ts';
 import { checkDatabase } from '../storage/cql/driver/check-database.ts';
 import { databaseMailbox } from '../storage/cql/driver/database-mailbox.ts';
@@ -17,7 +17,7 @@ import { awaitNewStoreCheck } from './check-new-store.ts';
 import type { NewStoreContext } from './check-new-store.ts';
 import { asCommandFailure, connectDatabase } from './connect-database.ts';
 import { randomFraction } from '../lib/random.ts';
-import { keepRepeating } from '../telemetry/keep-trying.ts';
+import { keepRepeating } from '../runtime/telemetry/keep-trying.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 
 /** The name of the store in its keyspace. */

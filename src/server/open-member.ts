@@ -5,19 +5,19 @@
  */
 import type { Beginning } from '../cluster/member-options.ts';
 import { openReplicatedStore } from '../cluster/open-replicated-store.ts';
-import type { ReplicatedNode } from '../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../storage/ports/replicated-node.ts';
 import type { Transport } from '../cluster/transport.ts';
-import { hasPeerPort, peerAddressOf, peerHostOf, peerPortOf } from '../config/advertised.ts';
-import type { Settings } from '../config/settings.ts';
+import { hasPeerPort, peerAddressOf, peerHostOf, peerPortOf } from '../runtime/config/advertised.ts';
+import type { Settings } from '../runtime/config/settings.ts';
 import type { StoreError } from '../domain/errors.ts';
 import { randomFraction } from '../lib/random.ts';
-import type { TlsFiles } from '../net/tls/tls-files.ts';
+import type { TlsFiles } from '../runtime/net/tls/tls-files.ts';
 import { PeerTransport } from '../cluster/peer/peer-transport.ts';
 import { createsStore } from '../storage/files/directory/create-directory.ts';
 import { nodeFileSystem } from '../storage/files/node-file-system.ts';
-import type { ClusterObserver } from '../telemetry/cluster-observer.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure, listenFailure } from '../exit/failure.ts';
+import type { ClusterObserver } from '../runtime/telemetry/cluster-observer.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { CommandFailure, listenFailure } from '../runtime/exit/failure.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import type { MemberAudit } from './access/member-audit.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';

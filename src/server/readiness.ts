@@ -7,12 +7,12 @@
 import { describeSnapshot, describeStuck, faultOf } from '../domain/stuck-member.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
-import type { ReplicatedNode } from '../ports/replicated-node.ts';
-import type { ClusterAdmin, ClusterStatus } from '../ports/cluster-admin.ts';
-import type { Store } from '../ports/store.ts';
+import type { ReplicatedNode } from '../storage/ports/replicated-node.ts';
+import type { ClusterAdmin, ClusterStatus } from '../storage/ports/cluster-admin.ts';
+import type { Store } from '../storage/ports/store.ts';
 import type { AccessControl } from '../security/access-control.ts';
-import { isBug } from '../telemetry/keep-trying.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import { isBug } from '../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 import type { LeaderContact } from './leader-contact.ts';
 
 const NO_LEADER = 'no leader is known';

@@ -2,8 +2,8 @@
  * Warns at the start about streams that an application wrote before the store used their names.
  */
 import { isSystemStream, SYSTEM_PREFIX } from '../domain/removal/stream-metadata.ts';
-import type { Store } from '../ports/store.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import type { Store } from '../storage/ports/store.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 
 const PAGE_SIZE = 1000;
 const NAMES_MAX = 100;

@@ -8,7 +8,7 @@ import type { Projections } from '../jobs/projections/projections.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
-import type { ReplicatedNode } from '../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../storage/ports/replicated-node.ts';
 import type { AccessControl } from '../security/access-control.ts';
 import type { ServerTls } from './access/open-tls.ts';
 import type { RequirementWatch } from './access/remembered-authentication.ts';

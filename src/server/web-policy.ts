@@ -3,11 +3,11 @@
  * gRPC does. Once gRPC listens, `host` is the address that its name has resolved to.
  */
 import { hostname } from 'node:os';
-import { clientAddressOf } from '../config/advertised.ts';
-import { describeRisks, risksOf } from '../config/exposure.ts';
-import type { Settings } from '../config/settings.ts';
-import { isEverywhere, isLoopback, parseHostPort, printHostPort } from '../net/host-port.ts';
-import type { BoundAddress } from '../net/listen.ts';
+import { clientAddressOf } from '../runtime/config/advertised.ts';
+import { describeRisks, risksOf } from '../runtime/config/exposure.ts';
+import type { Settings } from '../runtime/config/settings.ts';
+import { isEverywhere, isLoopback, parseHostPort, printHostPort } from '../runtime/net/host-port.ts';
+import type { BoundAddress } from '../runtime/net/listen.ts';
 import { whyClosedAt } from '../web/request-guard.ts';
 import type { WebPolicy } from '../web/request-guard.ts';
 

@@ -2,9 +2,9 @@
  * Decides how many worker threads a server has (`--workers`), and what each of them gets.
  */
 import { extname } from 'node:path';
-import { formatSize } from '../config/size.ts';
-import { EXIT } from '../exit/exit-code.ts';
-import { CommandFailure } from '../exit/failure.ts';
+import { formatSize } from '../runtime/config/size.ts';
+import { EXIT } from '../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../runtime/exit/failure.ts';
 import type { WorkerPlan } from '../grpc/workers/worker-pool.ts';
 import { availableCores } from './resources/available.ts';
 import { MEMORY_LIMIT_MIN, WORKER_BYTES, WORKER_YOUNG_BYTES } from './resources/memory-plan.ts';

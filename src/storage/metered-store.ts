@@ -10,8 +10,8 @@ import { ByteBudget } from '../lib/flow/byte-budget.ts';
 import type { Clock } from '../lib/clock.ts';
 import { WorkSlices } from '../lib/flow/work-slices.ts';
 import { describeDuration } from '../lib/text/quantities.ts';
-import { LOAD_BYTES_MAX } from '../ports/store-reads.ts';
-import type { StoreReads } from '../ports/store-reads.ts';
+import { LOAD_BYTES_MAX } from './ports/store-reads.ts';
+import type { StoreReads } from './ports/store-reads.ts';
 
 type Chunk = readonly { readonly bytes: Uint8Array }[];
 

@@ -1,7 +1,7 @@
 /**
  * What the log gives the event state to apply. Types only.
  */
-import type { EncodedGroup } from '../record/group.ts';
+import type { EncodedGroup } from './record/group.ts';
 
 /** The parts of a log entry that concern the state. */
 export interface StateEntry {

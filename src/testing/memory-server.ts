@@ -17,16 +17,16 @@ import { defined } from '../lib/assert.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { KiB, MiB } from '../lib/sizes.ts';
-import { parseDestination } from '../net/destinations.ts';
+import { parseDestination } from '../runtime/net/destinations.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
 import { IndexCatalog } from '../pipeline/system/index-catalog.ts';
-import type { ReplicatedNode } from '../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../storage/ports/replicated-node.ts';
 import { AccessControl } from '../security/access-control.ts';
 import { stopParts } from '../server/stop-parts.ts';
 import { MemoryFileSystem } from '../storage/files/memory-file-system.ts';
 import { MemoryKeyValue } from '../storage/key-value/memory-key-value.ts';
-import { silentLogger } from '../telemetry/logger.ts';
-import type { Logger } from '../telemetry/logger.ts';
+import { silentLogger } from '../runtime/telemetry/logger.ts';
+import type { Logger } from '../runtime/telemetry/logger.ts';
 
 const HOST = '127.0.0.1';
 

@@ -3,7 +3,7 @@
  */
 import { checkKeys, checkOptionalWhole, invalid } from '../client/arguments.ts';
 import { GraveyarClient } from '../client/index.ts';
-import { parseDuration } from '../config/duration.ts';
+import { parseDuration } from '../runtime/config/duration.ts';
 import { systemClock } from '../lib/clock.ts';
 import { untilIdle } from './until-idle.ts';
 

@@ -3,11 +3,11 @@
  * metrics and the member's status. It is in memory only, and has a fixed size.
  */
 import type { CancelTimer, Clock } from '../lib/clock.ts';
-import type { ClusterStatus } from '../ports/cluster-admin.ts';
-import { HistogramSeries, NumberSeries } from '../telemetry/metrics/fast-metrics.ts';
-import type { Labels } from '../telemetry/metrics/fast-metrics.ts';
-import { SECONDS_BUCKETS } from '../telemetry/metrics/metrics-registry.ts';
-import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
+import type { ClusterStatus } from '../storage/ports/cluster-admin.ts';
+import { HistogramSeries, NumberSeries } from '../runtime/telemetry/metrics/fast-metrics.ts';
+import type { Labels } from '../runtime/telemetry/metrics/fast-metrics.ts';
+import { SECONDS_BUCKETS } from '../runtime/telemetry/metrics/metrics-registry.ts';
+import type { MetricsRegistry } from '../runtime/telemetry/metrics/metrics-registry.ts';
 import { residentBytes } from '../lib/resident-bytes.ts';
 
 export const STEP_SECONDS = 5;

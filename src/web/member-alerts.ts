@@ -3,7 +3,7 @@
  * The page derives the other alerts from the status of the cluster, groups and projections.
  */
 import { counted, describeDuration } from '../lib/text/quantities.ts';
-import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
+import type { MetricsRegistry } from '../runtime/telemetry/metrics/metrics-registry.ts';
 import { SAMPLES_MAX, STEP_SECONDS } from './history.ts';
 import type { History } from './history.ts';
 

@@ -7,7 +7,7 @@
  */
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, isIPv4 } from 'node:net';
-import { isEverywhere, isLoopback, parseHostPort } from '../net/host-port.ts';
+import { isEverywhere, isLoopback, parseHostPort } from '../runtime/net/host-port.ts';
 import type { HttpRefusal } from './refusal.ts';
 
 /** Who may use the page and the API. */

@@ -6,8 +6,8 @@ import { isIP } from 'node:net';
 import { checkServerIdentity } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
-import { systemAuthorities } from '../net/tls/system-authorities.ts';
-import { trustAnchors } from '../net/tls/trust-anchors.ts';
+import { systemAuthorities } from '../runtime/net/tls/system-authorities.ts';
+import { trustAnchors } from '../runtime/net/tls/trust-anchors.ts';
 
 /** Supplies the certificates of connections. */
 export interface ChannelTls {

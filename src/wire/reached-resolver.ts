@@ -9,7 +9,7 @@
  */
 import { experimental } from '@grpc/grpc-js';
 import type { ChannelOptions } from '@grpc/grpc-js';
-import type { HostPort } from '../net/host-port.ts';
+import type { HostPort } from '../runtime/net/host-port.ts';
 
 type Listener = ConstructorParameters<Parameters<typeof experimental.registerResolver>[1]>[1];
 

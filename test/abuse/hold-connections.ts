@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { defined } from '../../src/lib/assert.ts';
-import { parseHostPort } from '../../src/net/host-port.ts';
+import { parseHostPort } from '../../src/runtime/net/host-port.ts';
 import type { AbuseContext } from './abuse-case.ts';
 
 export interface HeldConnections {

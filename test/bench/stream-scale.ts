@@ -22,7 +22,7 @@ import { MiB } from '../../src/lib/sizes.ts';
 import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
 import { planMemory } from '../../src/server/resources/memory-plan.ts';
 import { meterReads } from '../../src/storage/metered-store.ts';
-import { encodeGroup } from '../../src/record/group.ts';
+import { encodeGroup } from '../../src/storage/record/group.ts';
 import { openState } from '../../src/storage/rocks/open-state.ts';
 import { EventState } from '../../src/storage/state/event-state.ts';
 import { ANY } from '../support/events.ts';

@@ -5,7 +5,7 @@
  */
 import { cpSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import { spawnServer } from '../support/processes/server-process.ts';
 import type { LogLine, SpawnedServer } from '../support/processes/server-process.ts';
 import { clientFlags } from './cluster-commands.ts';

@@ -3,12 +3,12 @@
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { systemClock } from '../../src/lib/clock.ts';
-import { parseHostPort, printHostPort } from '../../src/net/host-port.ts';
-import { dialTcp } from '../../src/net/dial.ts';
+import { parseHostPort, printHostPort } from '../../src/runtime/net/host-port.ts';
+import { dialTcp } from '../../src/runtime/net/dial.ts';
 import { waitingNodes } from '../support/processes/cluster-processes.ts';
 import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
 import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';

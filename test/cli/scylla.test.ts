@@ -1,7 +1,7 @@
 // The branches for ScyllaDB, through the real driver. No ScyllaDB runs here: the endpoint answers
 // with the codes and messages that the source of its versions 2025.1 to 2026.2 has.
 import { expect, it } from 'vitest';
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import { systemClock } from '../../src/lib/clock.ts';
 import { CqlConnection } from '../../src/storage/cql/driver/cql-connection.ts';
 import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts';

@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
-import { checksum } from '../../src/record/checksum.ts';
+import { checksum } from '../../src/storage/record/checksum.ts';
 import { mountSmallDisk } from '../support/disk/small-disk.ts';
 import { eventually } from '../support/eventually.ts';
 import {

@@ -1,6 +1,6 @@
 // --timeout against a member that accepts calls but does not respond.
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import type { EventBatch } from '../../src/pipeline/event-pipeline.ts';
 import { startService } from '../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../support/grpc/grpc-service.ts';

@@ -1,7 +1,7 @@
 // `graveyar serve --workers`: both ports for clients go through the threads, and a stop is clean.
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

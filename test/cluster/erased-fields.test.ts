@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { GraveyarClient } from '../../src/client/index.ts';
 import { ERASED_REASON } from '../../src/domain/removal/erased-part.ts';
-import { INLINE_PAGE_BYTES } from '../../src/record/page.ts';
+import { INLINE_PAGE_BYTES } from '../../src/storage/record/page.ts';
 import { exported, filesIn, newFolder, rowsIn, rowsOf } from '../cli/import-export/parquet/exports.ts';
 import { startLocal } from '../support/cluster/local-servers.ts';
 import { findMarkers } from '../support/deep/find-markers.ts';

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import { freePorts } from '../support/processes/free-ports.ts';
 import { runGraveyar, spawnServer, startServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';

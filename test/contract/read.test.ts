@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { openReplicatedStore } from '../../src/cluster/open-replicated-store.ts';
 import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';
-import type { Store } from '../../src/ports/store.ts';
+import type { Store } from '../../src/storage/ports/store.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { readContract } from './read.contract.ts';
 import { subscriptionContract, subscriptionContractSettings } from './subscription.contract.ts';

@@ -5,7 +5,7 @@ import { isStoreError } from '../../src/domain/errors.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
 import type { EventBatch, EventPipeline, ReadConsistency } from '../../src/pipeline/event-pipeline.ts';
-import type { Store } from '../../src/ports/store.ts';
+import type { Store } from '../../src/storage/ports/store.ts';
 import { MemoryCluster } from '../support/cluster/memory-cluster.ts';
 import { pipelineOver } from '../support/grpc/grpc-pipeline.ts';
 import { startService } from '../support/grpc/grpc-service.ts';

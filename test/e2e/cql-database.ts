@@ -7,7 +7,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { createAuthority, issueCertificate } from '../../src/certificates/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../src/runtime/certificates/issue-certificate.ts';
 import { cassandraJars, cassandraJava, serverArguments, writeConfiguration } from '../support/cql/cassandra-files.ts';
 import { eventually } from '../support/eventually.ts';
 import { freePorts } from '../support/processes/free-ports.ts';

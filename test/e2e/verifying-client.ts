@@ -7,8 +7,8 @@ import type { ClientOptions, GraveyarError } from '../../src/client/index.ts';
 import { violationText } from '../../src/cli/verify/verify-text.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { systemClock } from '../../src/lib/clock.ts';
-import { newState } from '../../src/verify/state.ts';
-import { Verifier } from '../../src/verify/verifier.ts';
+import { newState } from '../../src/tools/verify/state.ts';
+import { Verifier } from '../../src/tools/verify/verifier.ts';
 import type { Appended } from '../support/client/appending-client.ts';
 import type { Verdict } from '../support/client/ledger.ts';
 

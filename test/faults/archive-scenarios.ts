@@ -2,7 +2,7 @@
  * Scenarios for the rules that keep the continuous archive whole. Each throws if one is broken.
  */
 import assert from 'node:assert/strict';
-import { gapsOf } from '../../src/transfer/backup/restore-points.ts';
+import { gapsOf } from '../../src/backup/restore-points.ts';
 import { ArchivedCluster } from '../support/backup/archived-cluster.ts';
 import { FREE } from '../support/cluster/settable-disk.ts';
 import { eventually } from '../support/eventually.ts';

@@ -2,13 +2,13 @@
  * Scenarios for the rules that keep the files of an archive whole. Each throws if one is broken.
  */
 import assert from 'node:assert/strict';
-import type { Archive } from '../../src/transfer/backup/archive.ts';
-import { resolveRestorePoint } from '../../src/transfer/backup/restore-points.ts';
-import { openOrCreateArchive } from '../../src/transfer/backup/open-archive.ts';
-import { readArchive } from '../../src/transfer/backup/read-archive.ts';
-import { carryOutErasures } from '../../src/transfer/backup/maintenance/erase-content.ts';
-import { pruneArchive } from '../../src/transfer/backup/maintenance/prune-archive.ts';
-import { retireLineage } from '../../src/transfer/backup/maintenance/related-lineages.ts';
+import type { Archive } from '../../src/backup/archive.ts';
+import { resolveRestorePoint } from '../../src/backup/restore-points.ts';
+import { openOrCreateArchive } from '../../src/backup/open-archive.ts';
+import { readArchive } from '../../src/backup/read-archive.ts';
+import { carryOutErasures } from '../../src/backup/maintenance/erase-content.ts';
+import { pruneArchive } from '../../src/backup/maintenance/prune-archive.ts';
+import { retireLineage } from '../../src/backup/maintenance/related-lineages.ts';
 import { archived, dataIn, History, itemsOf, SECOND, SHOP } from '../support/backup/histories.ts';
 import { failingAfter, memoryTarget } from '../support/backup/memory-target.ts';
 import type { TargetFiles } from '../support/backup/memory-target.ts';

@@ -6,7 +6,7 @@ import { snapshotSource } from '../../src/cluster/snapshot/send-snapshot.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../../src/pipeline/append/append-options.ts';
 import { EventClock } from '../../src/pipeline/append/event-clock.ts';
 import { EventState } from '../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../src/record/group.ts';
+import { encodeGroup } from '../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../src/storage/key-value/memory-key-value.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
 import { proposed } from '../support/events.ts';

@@ -15,7 +15,7 @@ import { encodeMessages, messageSize } from '../../src/cluster/peer/frames/messa
 import { readMessages } from '../../src/cluster/peer/frames/message-reader.ts';
 import type { Entry, Message, Snapshot } from '../../src/raft/messages.ts';
 import { MessageType, newMessage } from '../../src/raft/messages.ts';
-import { checksum } from '../../src/record/checksum.ts';
+import { checksum } from '../../src/storage/record/checksum.ts';
 import type { Endpoint } from '../support/cluster/memory-transport.ts';
 import { MemoryCluster } from '../support/cluster/memory-cluster.ts';
 import { eventId } from '../support/events.ts';

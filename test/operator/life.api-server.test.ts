@@ -2,7 +2,7 @@
 // servers as members. The operator is killed after every action and starts again without any state.
 // A client appends throughout.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createPinoLogger } from '../../src/telemetry/pino-logger.ts';
+import { createPinoLogger } from '../../src/runtime/telemetry/pino-logger.ts';
 import { startControlPlane } from '../tooling/kubernetes/control-plane.ts';
 import type { ControlPlane } from '../tooling/kubernetes/control-plane.ts';
 import { ClusterHandle, installDefinition } from '../support/operator/cluster-objects.ts';

@@ -9,7 +9,7 @@ import type { KubernetesApi } from '../../operator/kubernetes/kubernetes-api.ts'
 import { ListWatch } from '../../operator/kubernetes/list-watch.ts';
 import { ObjectCache } from '../../operator/kubernetes/object-cache.ts';
 import { systemClock } from '../../src/lib/clock.ts';
-import { silentLogger } from '../../src/telemetry/logger.ts';
+import { silentLogger } from '../../src/runtime/telemetry/logger.ts';
 import { startControlPlane } from '../tooling/kubernetes/control-plane.ts';
 import type { ControlPlane } from '../tooling/kubernetes/control-plane.ts';
 import { installDefinition } from '../support/operator/cluster-objects.ts';

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { API_GROUP_VERSION, KIND } from '../../operator/api/graveyar-cluster.ts';
 import { RESERVED_SETTINGS } from '../../operator/api/server-config.ts';
-import { SETTING_KEYS } from '../../src/config/settings.ts';
+import { SETTING_KEYS } from '../../src/runtime/config/settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { MINIMAL_CQL, MINIMAL_SPEC } from '../support/operator/cluster-specs.ts';
 import { MIRRORED_IMAGE, startMutatingPolicy } from '../tooling/kubernetes/mutating-policy.ts';

@@ -4,12 +4,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { createAuthority, issueCertificate } from '../../src/certificates/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../src/runtime/certificates/issue-certificate.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
 import type { ClientOptions } from '../../src/client/index.ts';
 import { systemClock } from '../../src/lib/clock.ts';
 import type { Clock } from '../../src/lib/clock.ts';
-import { RELOAD_MILLIS } from '../../src/net/tls/tls-files.ts';
+import { RELOAD_MILLIS } from '../../src/runtime/net/tls/tls-files.ts';
 import { startOperatedCluster } from '../support/operator/operated-cluster.ts';
 import type { OperatedCluster } from '../support/operator/operated-cluster.ts';
 import '../support/processes/fast-rotation.ts';

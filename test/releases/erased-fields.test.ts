@@ -1,7 +1,7 @@
 // The last release neither takes an erasure of fields for one of whole events, nor overlooks it.
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import { nth } from '../support/nth.ts';
 import type { ClusterNode } from '../support/processes/cluster-processes.ts';
 import { checkOutRelease, LAST_RELEASE } from '../support/releases/checkout.ts';

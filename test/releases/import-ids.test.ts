@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Columns } from '../../src/import-export/input/columns.ts';
+import { Columns } from '../../src/tools/import-export/input/columns.ts';
 import { importInto } from '../support/client/import-into.ts';
 import { eventId } from '../support/events.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';

@@ -2,13 +2,13 @@
 // and it may write to the same archive in between.
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { recordSource } from '../../src/ports/record-source.ts';
-import { StoredRecord } from '../../src/record/record.ts';
-import { decodeItem, RemovedRange } from '../../src/record/removed-records.ts';
-import { appendRecords } from '../../src/transfer/backup/append-records.ts';
-import { pruneArchive } from '../../src/transfer/backup/maintenance/prune-archive.ts';
-import { verifyArchive } from '../../src/transfer/backup/maintenance/verify-archive.ts';
-import { openOrCreateArchive } from '../../src/transfer/backup/open-archive.ts';
+import { recordSource } from '../../src/storage/ports/record-source.ts';
+import { StoredRecord } from '../../src/storage/record/record.ts';
+import { decodeItem, RemovedRange } from '../../src/storage/record/removed-records.ts';
+import { appendRecords } from '../../src/backup/append-records.ts';
+import { pruneArchive } from '../../src/backup/maintenance/prune-archive.ts';
+import { verifyArchive } from '../../src/backup/maintenance/verify-archive.ts';
+import { openOrCreateArchive } from '../../src/backup/open-archive.ts';
 import { KEY, SECOND, SHOP, storedIn } from '../support/backup/histories.ts';
 import { memoryTarget } from '../support/backup/memory-target.ts';
 import type { TargetFiles } from '../support/backup/memory-target.ts';

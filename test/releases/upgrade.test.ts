@@ -1,6 +1,6 @@
 // The clusters of the releases before the last one, which need a full stop.
 import { expect, it } from 'vitest';
-import { EXIT } from '../../src/exit/exit-code.ts';
+import { EXIT } from '../../src/runtime/exit/exit-code.ts';
 import { nth } from '../support/nth.ts';
 import type { ClusterNode, ClusterProcesses } from '../support/processes/cluster-processes.ts';
 import { checkOutRelease, LAST_RELEASE, RELEASES } from '../support/releases/checkout.ts';

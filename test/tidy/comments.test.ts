@@ -18,7 +18,7 @@ describe('comments', () => {
   });
 
   it('document every exported function and class of the SDK and the ports', () => {
-    const contracts = productSources.filter(({ path }) => /^src\/(client|testing|ports)\//.test(path));
+    const contracts = productSources.filter(({ path }) => /^src\/(client|testing|storage\/ports)\//.test(path));
     expect(contracts.length).toBeGreaterThan(50);
     const bare = findAll(contracts, (node) => {
       const isDeclaration = ts.isFunctionDeclaration(node) || ts.isClassDeclaration(node);

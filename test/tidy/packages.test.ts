@@ -91,7 +91,7 @@ describe('imports of', () => {
       .filter(({ imports }) => imports.some((to) => to.startsWith('@grpc/')))
       .map(({ path }) => path);
     expect(
-      users.filter((path) => !/^src\/(wire|grpc|web\/api|client|import-export\/source|cli\/bench)\//.test(path)),
+      users.filter((path) => !/^src\/(wire|grpc|web\/api|client|tools\/import-export\/source|cli\/bench)\//.test(path)),
     ).toEqual([]);
   });
 });

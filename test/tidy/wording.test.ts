@@ -9,7 +9,7 @@ const READERS = {
     'src/client/connection/connect-failure.ts',
     'src/client/error-from-status.ts',
     'src/grpc/kurrent/write-relay.ts',
-    'src/import-export/source/source-calls.ts',
+    'src/tools/import-export/source/source-calls.ts',
     'src/jobs/projections/sandbox/machine.ts',
     'src/jobs/projections/sandbox/thread-main.ts',
     'src/server/connect-database.ts',
@@ -17,14 +17,14 @@ const READERS = {
     'src/storage/cql/driver/driver-failure.ts',
     'src/storage/cql/driver/schema.ts',
     'src/storage/files/directory/platform.ts',
-    'src/transfer/backup/targets/s3-requests.ts',
+    'src/backup/targets/s3-requests.ts',
   ],
   'the search only avoids repeating advice that the server has given': ['src/client/read/search.ts'],
   'the text is a name, and no sentence': ['operator/declared/user-reconciler.ts'],
   'the sought text comes from a field, or from the user': [
-    'src/exit/failure.ts',
+    'src/runtime/exit/failure.ts',
     'src/jobs/consumer-groups/parked-page.ts',
-    'src/record/corruption.ts',
+    'src/storage/record/corruption.ts',
   ],
 };
 

@@ -6,7 +6,7 @@ import type { z } from 'zod';
 import { InvalidArgumentError } from '../../../src/client/errors.ts';
 import { describeState } from '../../../src/domain/query/index-definition.ts';
 import { needsQuotes, unquoted } from '../../../src/domain/query/key-warnings.ts';
-import { matches } from '../../../src/security/role.ts';
+import { matches } from '../../../src/domain/access/role.ts';
 import { INDEX_RESOURCE } from '../../api/users/object-definitions.ts';
 import type { Adapter } from './adapter.ts';
 

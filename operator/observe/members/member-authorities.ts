@@ -3,7 +3,7 @@
  * these differ.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { pairOf, TlsContentError } from '../../../src/net/tls/tls-rotation.ts';
+import { pairOf, TlsContentError } from '../../../src/runtime/net/tls/tls-rotation.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import { TRUSTED_PARTS } from '../../api/security.ts';
 import { ApiError, isApiError } from '../../kubernetes/api-error.ts';

@@ -5,14 +5,14 @@
  * Secrets are read once a minute instead of watched: the right to watch them would include reading
  * all Secrets of the namespace. If the API server fails to return them, the last ones stay in use.
  * After an authority was replaced, members still present certificates of the old one, so both are
- * trusted for a while (`src/net/tls/tls-rotation.ts`).
+ * trusted for a while (`src/runtime/net/tls/tls-rotation.ts`).
  */
 import type { ClientTls } from '../../../src/client/client-options.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { dropOldest } from '../../../src/lib/collections/drop-oldest.ts';
-import { pemOf } from '../../../src/net/tls/pem.ts';
-import { TlsContentError, TlsRotation } from '../../../src/net/tls/tls-rotation.ts';
-import type { Moment, TlsContents } from '../../../src/net/tls/tls-rotation.ts';
+import { pemOf } from '../../../src/runtime/net/tls/pem.ts';
+import { TlsContentError, TlsRotation } from '../../../src/runtime/net/tls/tls-rotation.ts';
+import type { Moment, TlsContents } from '../../../src/runtime/net/tls/tls-rotation.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import { ApiError } from '../../kubernetes/api-error.ts';
 import type { CallLimits, KubernetesApi } from '../../kubernetes/kubernetes-api.ts';

@@ -4,10 +4,10 @@
  * mounts collide with the operator's. No member restarts for a spec that fails here.
  */
 import type { V1Container } from '@kubernetes/client-node';
-import { loadSettings } from '../../../src/config/load-settings.ts';
-import { flagOf } from '../../../src/config/setting.ts';
-import { SettingsError } from '../../../src/config/settings-error.ts';
-import { SETTING_KEYS } from '../../../src/config/settings.ts';
+import { loadSettings } from '../../../src/runtime/config/load-settings.ts';
+import { flagOf } from '../../../src/runtime/config/setting.ts';
+import { SettingsError } from '../../../src/runtime/config/settings-error.ts';
+import { SETTING_KEYS } from '../../../src/runtime/config/settings.ts';
 import { InvalidCluster } from '../../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import { RESERVED_SETTINGS } from '../../api/server-config.ts';

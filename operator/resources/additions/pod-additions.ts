@@ -4,8 +4,8 @@
  * Invariant: without these fields, the pod stays exactly as it is, and so does its template hash.
  */
 import type { V1Container, V1PodSecurityContext, V1PodSpec, V1Volume } from '@kubernetes/client-node';
-import { flagOf } from '../../../src/config/setting.ts';
-import { SETTING_KEYS, settingOf } from '../../../src/config/settings.ts';
+import { flagOf } from '../../../src/runtime/config/setting.ts';
+import { SETTING_KEYS, settingOf } from '../../../src/runtime/config/settings.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import type { Plain } from '../built-object.ts';
 import { withOptionalSecrets, withoutUnusableVariables } from './secret-uses.ts';

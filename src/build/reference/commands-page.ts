@@ -7,9 +7,9 @@ import type { Option } from 'commander';
 import { addSearchFlags } from '../../cli/events/search-flags.ts';
 import { createProgram } from '../../cli/program.ts';
 import { addServerFlags } from '../../cli/server-address.ts';
-import { SETTING_KEYS } from '../../config/settings.ts';
-import { flagOf } from '../../config/setting.ts';
-import { EXIT_CODE_HELP } from '../../exit/exit-code.ts';
+import { SETTING_KEYS } from '../../runtime/config/settings.ts';
+import { flagOf } from '../../runtime/config/setting.ts';
+import { EXIT_CODE_HELP } from '../../runtime/exit/exit-code.ts';
 import { systemClock } from '../../lib/clock.ts';
 import { code, page, plain } from './markdown.ts';
 

@@ -2,7 +2,7 @@
  * The reference of the limits and of the settings of consumer groups, with their doc comments.
  */
 import ts from 'typescript-6';
-import { formatSize } from '../../config/size.ts';
+import { formatSize } from '../../runtime/config/size.ts';
 import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
 import { limits } from '../../domain/limits.ts';
 import {

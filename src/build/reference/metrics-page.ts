@@ -11,11 +11,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { OperatorMetrics } from '../../../operator/operator-metrics.ts';
 import { RestoreMetrics } from '../../cli/restore/restore-metrics.ts';
-import { loadSettings } from '../../config/load-settings.ts';
+import { loadSettings } from '../../runtime/config/load-settings.ts';
 import { keepProcessAlive, systemClock } from '../../lib/clock.ts';
 import { startServer } from '../../server/start-server.ts';
 import type { CqlGauge } from '../../storage/cql/server/cql-store.ts';
-import { silentLogger } from '../../telemetry/logger.ts';
+import { silentLogger } from '../../runtime/telemetry/logger.ts';
 import { ROOT } from '../checkout.ts';
 import { code, page, plain } from './markdown.ts';
 

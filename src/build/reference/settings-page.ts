@@ -1,8 +1,8 @@
 /**
  * The reference of a server's settings, from their table.
  */
-import { flagOf, variableOf } from '../../config/setting.ts';
-import { SETTING_KEYS, settingOf } from '../../config/settings.ts';
+import { flagOf, variableOf } from '../../runtime/config/setting.ts';
+import { SETTING_KEYS, settingOf } from '../../runtime/config/settings.ts';
 import { code, page, plain, table } from './markdown.ts';
 
 const INTRODUCTION = `\`graveyar serve --print-config > graveyar.json\` writes the settings in effect, and

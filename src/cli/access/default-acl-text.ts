@@ -2,7 +2,7 @@
  * Says in words what a default ACL allows. Pure.
  */
 import type { DefaultAclList } from '../../client/index.ts';
-import { DOLLAR_STREAMS, EVERYBODY, isView, USER_STREAMS } from '../../security/default-acl.ts';
+import { DOLLAR_STREAMS, EVERYBODY, isView, USER_STREAMS } from '../../domain/access/default-acl.ts';
 
 const VERBS: Readonly<Record<string, string>> = {
   read: 'read',

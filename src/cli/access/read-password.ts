@@ -1,8 +1,8 @@
 /**
  * Reads a password from a file or from standard input.
  */
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { secretText } from '../../lib/text/secret-text.ts';
 import { readPayload } from '../events/payload-argument.ts';
 import type { Terminal } from '../terminal.ts';

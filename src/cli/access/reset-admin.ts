@@ -5,8 +5,8 @@
 import { lchown, rename, rm, stat, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { countArgument } from '../server-address.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';

@@ -4,11 +4,11 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import type { DefaultAclList, Grant, GraveyarClient, Role } from '../../client/index.ts';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { parseGrant, printGrant } from '../../security/grant-text.ts';
-import { SETTINGS } from '../../security/default-acl.ts';
+import { SETTINGS } from '../../domain/access/default-acl.ts';
 import type { Terminal } from '../terminal.ts';
 import { expecting, runsAccess, tableOf, withExpect } from './access-command.ts';
 import type { AccessCommandResult } from './access-command.ts';

@@ -3,9 +3,9 @@
  */
 import type { Command } from 'commander';
 import type { GraveyarClient } from '../../client/index.ts';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { expecting, runsAccess, tableOf, withExpect } from './access-command.ts';

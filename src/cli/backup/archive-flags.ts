@@ -2,16 +2,16 @@
  * The flags that the `backup` commands share, and the target and archive that they name.
  */
 import type { Command } from 'commander';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
 import { printable } from '../../lib/text/printable.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
-import { openLineages, openNewest } from '../../transfer/backup/choose-lineage.ts';
-import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
-import { readKeyFile } from '../../transfer/backup/format/encryption.ts';
-import { assertKey, openWithoutManifest } from '../../transfer/backup/open-archive.ts';
-import { openTarget } from '../../transfer/backup/targets/open-target.ts';
-import type { BackupTarget } from '../../transfer/backup/targets/target.ts';
+import type { Archive } from '../../backup/archive.ts';
+import { ArchiveDamage } from '../../backup/backup-error.ts';
+import { openLineages, openNewest } from '../../backup/choose-lineage.ts';
+import type { Lineages } from '../../backup/choose-lineage.ts';
+import { readKeyFile } from '../../backup/format/encryption.ts';
+import { assertKey, openWithoutManifest } from '../../backup/open-archive.ts';
+import { openTarget } from '../../backup/targets/open-target.ts';
+import type { BackupTarget } from '../../backup/targets/target.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The flags of {@link addKeyFlags}. */

@@ -3,14 +3,14 @@
  */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import { parseSize } from '../../config/size.ts';
+import { parseSize } from '../../runtime/config/size.ts';
 import { ancestorsOf } from '../../domain/store-identity.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { KiB } from '../../lib/sizes.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { createBackup } from '../../transfer/backup/create-backup.ts';
-import type { BackupReport, BackupSource } from '../../transfer/backup/create-backup.ts';
+import { createBackup } from '../../backup/create-backup.ts';
+import type { BackupReport, BackupSource } from '../../backup/create-backup.ts';
 import { storeLocation } from '../copy/store-location.ts';
 import { CommandProgress } from '../progress.ts';
 import { addServerFlags, serverFlagNames } from '../server-address.ts';
@@ -109,7 +109,7 @@ async function withSource(
   const place = storeLocation('--from', flags.from, environment);
   // These load RocksDB and the CQL driver.
   const { useSource } = await import('../copy/copy-locations.ts');
-  const { forksOf, recordsOf } = await import('../../transfer/copy/stored-items.ts');
+  const { forksOf, recordsOf } = await import('../../tools/copy/stored-items.ts');
   return useSource(place, clock, interrupted, async (stored) => {
     const identity = { ...stored.identity, ancestors: ancestorsOf(await forksOf(stored)) };
     return work(() => Promise.resolve({ ...recordsOf(stored), identity, omitsErased: true }));

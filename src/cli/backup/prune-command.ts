@@ -4,10 +4,10 @@
 import type { Command } from 'commander';
 import { defined } from '../../lib/assert.ts';
 import { counted, describeDuration } from '../../lib/text/quantities.ts';
-import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
-import { currentAt } from '../../transfer/backup/restore-points.ts';
-import { pruneArchive } from '../../transfer/backup/maintenance/prune-archive.ts';
-import type { PruneOptions, PruneReport } from '../../transfer/backup/maintenance/prune-archive.ts';
+import type { Lineages } from '../../backup/choose-lineage.ts';
+import { currentAt } from '../../backup/restore-points.ts';
+import { pruneArchive } from '../../backup/maintenance/prune-archive.ts';
+import type { PruneOptions, PruneReport } from '../../backup/maintenance/prune-archive.ts';
 import { durationArgument } from '../server-address.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';

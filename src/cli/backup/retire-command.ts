@@ -3,7 +3,7 @@
  */
 import type { Command } from 'commander';
 import { counted } from '../../lib/text/quantities.ts';
-import { retireLineage } from '../../transfer/backup/maintenance/related-lineages.ts';
+import { retireLineage } from '../../backup/maintenance/related-lineages.ts';
 import { confirm } from '../stream/confirm.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';

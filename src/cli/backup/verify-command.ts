@@ -2,13 +2,13 @@
  * `graveyar backup verify`: reads whole archives, without a server.
  */
 import type { Command } from 'commander';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
-import { verifyArchive } from '../../transfer/backup/maintenance/verify-archive.ts';
-import type { VerifyReport } from '../../transfer/backup/maintenance/verify-archive.ts';
+import type { Lineages } from '../../backup/choose-lineage.ts';
+import { verifyArchive } from '../../backup/maintenance/verify-archive.ts';
+import type { VerifyReport } from '../../backup/maintenance/verify-archive.ts';
 import { CommandProgress } from '../progress.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';

@@ -7,7 +7,7 @@ import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import type { Clock } from '../../lib/clock.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 
 /** A child process that serves on `address`. */
 export interface ChildProgram {

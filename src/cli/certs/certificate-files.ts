@@ -7,11 +7,11 @@
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Issued } from '../../certificates/issue-certificate.ts';
-import { TLS_FILES } from '../../config/tls-directory.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
-import { certificatesOf, pemOf, privateKeyOf } from '../../net/tls/pem.ts';
+import type { Issued } from '../../runtime/certificates/issue-certificate.ts';
+import { TLS_FILES } from '../../runtime/config/tls-directory.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
+import { certificatesOf, pemOf, privateKeyOf } from '../../runtime/net/tls/pem.ts';
 
 const AUTHORITY_KEY = 'ca.key';
 const SECRET = 0o600;

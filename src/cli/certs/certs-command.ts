@@ -3,7 +3,7 @@
  */
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
 import type { Terminal } from '../terminal.ts';
 import { clientArgument, createCertificates, memberArgument } from './create-certificates.ts';
 import type { CreateFlags } from './create-certificates.ts';

@@ -5,10 +5,10 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { InvalidArgumentError } from 'commander';
-import { dayOf, factsOf } from '../../certificates/certificate-facts.ts';
-import type { Issued, Purpose, Subject } from '../../certificates/issue-certificate.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { dayOf, factsOf } from '../../runtime/certificates/certificate-facts.ts';
+import type { Issued, Purpose, Subject } from '../../runtime/certificates/issue-certificate.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { readAuthority, readTrusted, refuseExisting, writeAuthority, writeIdentity } from './certificate-files.ts';
@@ -67,7 +67,7 @@ export async function createCertificates(directory: string, flags: CreateFlags, 
   const alsoTrusted = readEach('--trust', trust, terminal, readTrusted);
 
   // Loads the ASN.1 library, which no other command needs.
-  const { createAuthority, issueCertificate } = await import('../../certificates/issue-certificate.ts');
+  const { createAuthority, issueCertificate } = await import('../../runtime/certificates/issue-certificate.ts');
   const now = Math.floor(terminal.clock.nowMicros() / 1000);
   const period = (length: number): Pick<Subject, 'from' | 'until'> => ({
     from: new Date(now - CLOCK_SKEW_MILLIS),

@@ -2,8 +2,8 @@
  * Finds the member that a user names in a command.
  */
 import type { ClusterMember } from '../../client/index.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { nameOf } from './catch-up.ts';
 
 /**

@@ -5,9 +5,9 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
-import type { Fork, ForkOptions } from '../../transfer/fork/fork-directory.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
+import type { Fork, ForkOptions } from '../../tools/fork/fork-directory.ts';
 import { CommandProgress } from '../progress.ts';
 import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
@@ -72,7 +72,7 @@ export function addForkCommand(cluster: Command, terminal: Terminal): void {
 
 async function report([path = '', ...others]: readonly string[], file: string): Promise<void> {
   if (others.length > 0) throw new CommandFailure('--report takes one directory', EXIT.usage);
-  const { reportDirectory } = await import('../../transfer/fork/report-directory.ts');
+  const { reportDirectory } = await import('../../tools/fork/report-directory.ts');
   await writeFile(file, JSON.stringify(await reportDirectory(path)));
 }
 
@@ -82,8 +82,8 @@ async function fork(paths: readonly string[], flags: ForkFlags, terminal: Termin
   checkPaths(paths, flags);
   const [path = ''] = paths;
   // Loads RocksDB, so only the commands that need it import it.
-  const { forkDirectory, summariseDirectory } = await import('../../transfer/fork/fork-directory.ts');
-  const { forkCopies, hasCluster } = await import('../../transfer/fork/fork-copies.ts');
+  const { forkDirectory, summariseDirectory } = await import('../../tools/fork/fork-directory.ts');
+  const { forkCopies, hasCluster } = await import('../../tools/fork/fork-copies.ts');
   if (flags.inspect === true) {
     for (const copy of paths) {
       if (existsSync(`${copy}/identity.json`)) await writeJson(stdout, await summariseDirectory(copy));
@@ -126,9 +126,9 @@ function checkPaths(paths: readonly string[], { into, dropSnapshot: drops }: For
 }
 
 async function dropSnapshot(path: string, into: string, options: ForkOptions, terminal: Terminal): Promise<Fork> {
-  const { forkBeforeSnapshot } = await import('../../transfer/fork/fork-before-snapshot.ts');
+  const { forkBeforeSnapshot } = await import('../../tools/fork/fork-before-snapshot.ts');
   warningsTo(terminal)(`${path} has only a part of a snapshot, so the fork gets the events before that part`);
-  const { CopyRefused } = await import('../../transfer/copy/ports.ts');
+  const { CopyRefused } = await import('../../tools/copy/ports.ts');
   const progress = new CommandProgress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events copied' });
   const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);
   try {

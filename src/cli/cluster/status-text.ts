@@ -5,7 +5,7 @@
  */
 import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import type { ClusterMember, ClusterState, Moments } from '../../client/index.ts';
-import { describeRisks, UNSYNCED } from '../../config/exposure.ts';
+import { describeRisks, UNSYNCED } from '../../runtime/config/exposure.ts';
 import { describeSlowDisk } from '../../domain/slow-disk.ts';
 import { describeSnapshot, describeStuck } from '../../domain/stuck-member.ts';
 import { grouped, renderTable } from '../table.ts';

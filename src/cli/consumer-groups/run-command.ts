@@ -8,10 +8,10 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Delivery } from '../../client/index.ts';
-import { formatDuration } from '../../config/duration.ts';
+import { formatDuration } from '../../runtime/config/duration.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
-import { formatEventLine } from '../../import-export/event-line.ts';
+import { formatEventLine } from '../../tools/import-export/event-line.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** A kill function for each running command. */

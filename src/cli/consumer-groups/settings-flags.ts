@@ -5,11 +5,11 @@ import { InvalidArgumentError as InvalidFlag, Option } from 'commander';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from '../../client/index.ts';
 import type { GroupSettings } from '../../client/index.ts';
-import { formatDuration, parseOffset } from '../../config/duration.ts';
-import { parseWord } from '../../config/word.ts';
+import { formatDuration, parseOffset } from '../../runtime/config/duration.ts';
+import { parseWord } from '../../runtime/config/word.ts';
 import { dueAtNamed, dueFieldOf } from '../../domain/due-at.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { shellQuoted } from '../../lib/text/shell-quoted.ts';
 import { countArgument, durationArgument } from '../server-address.ts';
 

@@ -5,8 +5,8 @@
 import type { Command } from 'commander';
 import type { GroupSeek } from '../../client/index.ts';
 import { seekEffects } from '../../domain/consumer-group.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { eventTimeOf } from '../events/event-time.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';

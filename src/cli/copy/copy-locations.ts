@@ -1,17 +1,17 @@
 /**
  * Opens the engines of stores that offline commands read or write.
  */
-import { copyStore } from '../../transfer/copy/copy-store.ts';
-import type { CopyOptions, CopyReport } from '../../transfer/copy/copy-store.ts';
-import { openCqlSource } from '../../transfer/copy/cql-source.ts';
-import { openCqlTarget } from '../../transfer/copy/cql-target.ts';
-import { openDirectorySource } from '../../transfer/copy/directory-source.ts';
-import { contentAt, openDirectoryTarget } from '../../transfer/copy/directory-target.ts';
-import { CopyRefused } from '../../transfer/copy/ports.ts';
-import type { CopyPurpose, CopySource, CopyTarget, PlaceContent } from '../../transfer/copy/ports.ts';
-import type { Settings } from '../../config/settings.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { copyStore } from '../../tools/copy/copy-store.ts';
+import type { CopyOptions, CopyReport } from '../../tools/copy/copy-store.ts';
+import { openCqlSource } from '../../tools/copy/cql-source.ts';
+import { openCqlTarget } from '../../tools/copy/cql-target.ts';
+import { openDirectorySource } from '../../tools/copy/directory-source.ts';
+import { contentAt, openDirectoryTarget } from '../../tools/copy/directory-target.ts';
+import { CopyRefused } from '../../tools/copy/ports.ts';
+import type { CopyPurpose, CopySource, CopyTarget, PlaceContent } from '../../tools/copy/ports.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { randomFraction } from '../../lib/random.ts';
 import { useDatabase } from '../../server/connect-database.ts';

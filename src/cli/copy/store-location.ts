@@ -1,12 +1,12 @@
 /**
  * Where the data of a store is, as `graveyar copy` names it: a path, or a `cql://` URL. Pure.
  */
-import { loadSettings } from '../../config/load-settings.ts';
-import { flagOf, variableOf } from '../../config/setting.ts';
-import { SETTING_KEYS, settingOf } from '../../config/settings.ts';
-import type { SettingKey, Settings } from '../../config/settings.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { loadSettings } from '../../runtime/config/load-settings.ts';
+import { flagOf, variableOf } from '../../runtime/config/setting.ts';
+import { SETTING_KEYS, settingOf } from '../../runtime/config/settings.ts';
+import type { SettingKey, Settings } from '../../runtime/config/settings.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import type { Terminal } from '../terminal.ts';
 
 export type StoreLocation =

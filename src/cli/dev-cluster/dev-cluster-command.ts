@@ -5,8 +5,8 @@
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { whenAborted } from '../../lib/flow/abort.ts';
 import { unguarded } from '../guarded-output.ts';
 import { countArgument } from '../server-address.ts';

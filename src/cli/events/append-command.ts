@@ -6,16 +6,16 @@ import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { GraveyarError } from '../../client/index.ts';
 import type { Expected, NewEvent } from '../../client/index.ts';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
 import { decodeText } from '../../lib/text/decode-text.ts';
-import { EventLineError, parseEventLine } from '../../import-export/event-line.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EventLineError, parseEventLine } from '../../tools/import-export/event-line.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { readPayload, refuseBrokenJson, unmarkedJson } from './payload-argument.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { chunksOf, write, writeJson } from '../terminal.ts';
-import { lineId } from '../../import-export/line-ids.ts';
+import { lineId } from '../../tools/import-export/line-ids.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface AppendFlags extends ServerFlags {

@@ -11,8 +11,8 @@ import { anyPrefixPattern, textFilter } from '../../domain/query/filter.ts';
 import type { Filter, TextFilterKind } from '../../domain/query/filter.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { validateFilter } from '../../domain/validate/validate-query.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import type { Terminal } from '../terminal.ts';
 import { readEach } from '../unused-flags.ts';
 

@@ -5,7 +5,7 @@
 import { Buffer } from 'node:buffer';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { fieldNames } from '../../domain/removal/erased-fields.ts';
-import { formatEventLine } from '../../import-export/event-line.ts';
+import { formatEventLine } from '../../tools/import-export/event-line.ts';
 import { oneLine } from '../table.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';

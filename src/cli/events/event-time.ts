@@ -2,9 +2,9 @@
  * The text of event times. They are printed as ISO 8601 in UTC, and read as people type them,
  * to the microsecond: further digits are dropped.
  */
-import { parseDuration } from '../../config/duration.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { parseDuration } from '../../runtime/config/duration.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import { HOUR_MICROS, localOffset, localReadings } from '../../lib/text/local-time.ts';
 import { microsOf, TIME } from '../../lib/text/parse-time.ts';

@@ -4,11 +4,11 @@
  * `search-flags.ts`.
  */
 import type { Command } from 'commander';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
 import { textFilter } from '../../domain/query/filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import type { Terminal } from '../terminal.ts';
 import type { FilterSelection } from './combine-filters.ts';
 

@@ -12,7 +12,7 @@ import { toReadFilter } from '../../grpc/native/search-request.ts';
 import { testsOf } from '../../pipeline/search/event-tests.ts';
 import { FieldWatch } from '../../pipeline/search/field-watch.ts';
 import { ERASED } from '../../lib/protobuf/event-fields.ts';
-import { encodeRecordedEvent } from '../../record/write-event.ts';
+import { encodeRecordedEvent } from '../../storage/record/write-event.ts';
 
 /** Returns whether an event matches. */
 export interface LocalFilter {

@@ -5,8 +5,8 @@
 import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { buffer as readAll } from 'node:stream/consumers';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { withoutByteOrderMark } from '../../lib/text/decode-text.ts';
 import { chunksOf } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';

@@ -4,8 +4,8 @@
 import { unescape } from 'node:querystring';
 import type { SearchProgress, StoreIdentity } from '../../client/index.ts';
 import { KEY_WARNINGS } from '../../domain/query/key-warnings.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { timeLeft } from '../../lib/text/quantities.ts';
 import { progressBar } from '../progress.ts';
 import { StatusLine } from '../status-line.ts';

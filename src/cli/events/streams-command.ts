@@ -2,7 +2,7 @@
  * `graveyar streams`: lists streams.
  */
 import type { Command } from 'commander';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { grouped, oneLine, renderTable } from '../table.ts';

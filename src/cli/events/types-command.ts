@@ -2,8 +2,8 @@
  * `graveyar types`: prints the newest event of each type.
  */
 import type { Command } from 'commander';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';

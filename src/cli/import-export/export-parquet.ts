@@ -6,8 +6,8 @@
  */
 import type { ReadLimits } from '../../client/index.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { localFilter } from '../events/local-filter.ts';
 import { searchOf, warnOfOldMeaning } from '../events/search-flags.ts';
@@ -17,13 +17,13 @@ import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { checkBackupRight } from '../../import-export/backup-right.ts';
+import { checkBackupRight } from '../../tools/import-export/backup-right.ts';
 import { digestOf } from './selection-digest.ts';
-import { ExportFolder, START_OVER, withFolder } from '../../import-export/parquet/export-folder.ts';
-import type { ExportManifest } from '../../import-export/parquet/export-folder.ts';
-import type { ExportSource } from '../../import-export/parquet/export-source.ts';
-import { storeSource } from '../../import-export/parquet/store-source.ts';
-import { updateFolder } from '../../import-export/parquet/update-folder.ts';
+import { ExportFolder, START_OVER, withFolder } from '../../tools/import-export/parquet/export-folder.ts';
+import type { ExportManifest } from '../../tools/import-export/parquet/export-folder.ts';
+import type { ExportSource } from '../../tools/import-export/parquet/export-source.ts';
+import { storeSource } from '../../tools/import-export/parquet/store-source.ts';
+import { updateFolder } from '../../tools/import-export/parquet/update-folder.ts';
 
 export interface ParquetFlags extends ServerFlags, SearchFlags {
   readonly from?: number;
@@ -78,8 +78,8 @@ export async function exportParquet(
     });
   }
   const { withArchive } = await import('../backup/archive-flags.ts');
-  const { shortfallOf } = await import('../../transfer/backup/restore-points.ts');
-  const { archiveSource } = await import('../../import-export/parquet/archive-source.ts');
+  const { shortfallOf } = await import('../../backup/restore-points.ts');
+  const { archiveSource } = await import('../../tools/import-export/parquet/archive-source.ts');
   await withArchive({ ...flags, from: flags.archive }, terminal, async (archive) => {
     for (const shortfall of shortfallOf(archive)) warningsTo(terminal)(shortfall);
     await exportFrom(await archiveSource(archive, selects));

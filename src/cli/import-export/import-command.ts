@@ -3,19 +3,19 @@
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { addServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { describeChanges } from '../../import-export/event-times.ts';
-import { TIME_FORMATS } from '../../import-export/input/time-format.ts';
+import { describeChanges } from '../../tools/import-export/event-times.ts';
+import { TIME_FORMATS } from '../../tools/import-export/input/time-format.ts';
 import { linesForPerson, linesOfOutcome } from './report.ts';
 import type { StoreImportFlags } from './run-store-import.ts';
-import type { ImportResult } from '../../import-export/import-events.ts';
+import type { ImportResult } from '../../tools/import-export/import-events.ts';
 import type { FileImportFlags } from './run-file-import.ts';
 
 interface ImportFlags extends StoreImportFlags, FileImportFlags {

@@ -6,10 +6,10 @@
 import { GraveyarError } from '../../client/index.ts';
 import type { ConsumerGroup, GraveyarClient } from '../../client/index.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import type { Stored } from '../../import-export/ordered-writer.ts';
-import { lacksOlder } from '../../import-export/rebuild/consequences.ts';
-import type { Warnings } from '../../import-export/rebuild/consequences.ts';
-import type { FileEvent, FileStream, RebuildFile } from '../../import-export/rebuild/rebuild-file.ts';
+import type { Stored } from '../../tools/import-export/ordered-writer.ts';
+import { lacksOlder } from '../../tools/import-export/rebuild/consequences.ts';
+import type { Warnings } from '../../tools/import-export/rebuild/consequences.ts';
+import type { FileEvent, FileStream, RebuildFile } from '../../tools/import-export/rebuild/rebuild-file.ts';
 import { authorTag } from '../../jobs/projections/output.ts';
 import { Sandbox } from '../../jobs/projections/sandbox/sandbox.ts';
 import type { ScriptDefinition } from '../../jobs/projections/sandbox/script.ts';

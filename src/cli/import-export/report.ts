@@ -4,9 +4,9 @@
  */
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { LOST_ACCESS } from '../../import-export/from-store/findings.ts';
-import type { Finding } from '../../import-export/from-store/findings.ts';
-import type { StoreImportResult } from '../../import-export/from-store/import-store.ts';
+import { LOST_ACCESS } from '../../tools/import-export/from-store/findings.ts';
+import type { Finding } from '../../tools/import-export/from-store/findings.ts';
+import type { StoreImportResult } from '../../tools/import-export/from-store/import-store.ts';
 import type { StoreImportFlags } from './run-store-import.ts';
 
 const LINES_PER_KIND_MAX = 500;

@@ -5,11 +5,11 @@ import { readFileSync } from 'node:fs';
 import { openTls } from '../../client/connection/open-tls.ts';
 import { GraveyarError } from '../../client/index.ts';
 import type { GraveyarClient } from '../../client/index.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
-import { parseConnectionString, PASSWORD_VARIABLE } from '../../import-export/source/connection-string.ts';
-import { SourceCalls, SourceError } from '../../import-export/source/source-calls.ts';
-import { SourceStore } from '../../import-export/source/source-store.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure, stopIfInterrupted } from '../../runtime/exit/failure.ts';
+import { parseConnectionString, PASSWORD_VARIABLE } from '../../tools/import-export/source/connection-string.ts';
+import { SourceCalls, SourceError } from '../../tools/import-export/source/source-calls.ts';
+import { SourceStore } from '../../tools/import-export/source/source-store.ts';
 import { delay } from '../../lib/clock.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { CommandProgress } from '../progress.ts';
@@ -17,10 +17,10 @@ import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { checkRelease } from '../../import-export/probes.ts';
-import { importStore } from '../../import-export/from-store/import-store.ts';
-import type { StoreImportResult } from '../../import-export/from-store/import-store.ts';
-import type { StoreImportOptions } from '../../import-export/from-store/move.ts';
+import { checkRelease } from '../../tools/import-export/probes.ts';
+import { importStore } from '../../tools/import-export/from-store/import-store.ts';
+import type { StoreImportResult } from '../../tools/import-export/from-store/import-store.ts';
+import type { StoreImportOptions } from '../../tools/import-export/from-store/move.ts';
 
 /** The flags, as commander passes them. */
 export interface StoreImportFlags extends ServerFlags {

@@ -1,10 +1,10 @@
 /**
  * `graveyar import FILE --verify`: compares the file with the store, and prints the outcome.
  */
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
-import { LISTED_MAX } from '../../import-export/verify/comparison.ts';
-import { verifyFile } from '../../import-export/verify/verify-file.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
+import { LISTED_MAX } from '../../tools/import-export/verify/comparison.ts';
+import { verifyFile } from '../../tools/import-export/verify/verify-file.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { write, writeJson } from '../terminal.ts';

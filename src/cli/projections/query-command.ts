@@ -15,7 +15,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
-import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
+import { CommandFailure, stopIfInterrupted } from '../../runtime/exit/failure.ts';
 import { checkTimeZones } from '../../jobs/projections/time-zones.ts';
 import { Sandbox } from '../../jobs/projections/sandbox/sandbox.ts';
 import { faultText } from '../../jobs/projections/sandbox/script.ts';

@@ -3,8 +3,8 @@
  */
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { decodeText } from '../../lib/text/decode-text.ts';
 import { chunksOf } from '../terminal.ts';

@@ -6,16 +6,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { isSameStore } from '../../domain/store-identity.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import type { RecordSource } from '../../ports/record-source.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import { openNewest } from '../../transfer/backup/choose-lineage.ts';
-import { folderOf } from '../../transfer/backup/format/names.ts';
-import { manifestIn } from '../../transfer/backup/open-archive.ts';
-import type { Comparison } from '../../transfer/restore/compare-records.ts';
-import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts';
+import type { RecordSource } from '../../storage/ports/record-source.ts';
+import type { Archive } from '../../backup/archive.ts';
+import { openNewest } from '../../backup/choose-lineage.ts';
+import { folderOf } from '../../backup/format/names.ts';
+import { manifestIn } from '../../backup/open-archive.ts';
+import type { Comparison } from '../../tools/restore/compare-records.ts';
+import type { WantedRestorePoint } from '../../tools/restore/restore-store.ts';
 import { addArchiveFlags, warn, withTarget } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { formatEventTime } from '../events/event-time.ts';
@@ -127,9 +127,9 @@ async function tryRestore(
 }
 
 async function compareWith(live: RecordSource, path: string, end: number, terminal: Terminal): Promise<Comparison> {
-  const { openDirectorySource } = await import('../../transfer/copy/directory-source.ts');
-  const { recordsOf } = await import('../../transfer/copy/stored-items.ts');
-  const { compareRecords } = await import('../../transfer/restore/compare-records.ts');
+  const { openDirectorySource } = await import('../../tools/copy/directory-source.ts');
+  const { recordsOf } = await import('../../tools/copy/stored-items.ts');
+  const { compareRecords } = await import('../../tools/restore/compare-records.ts');
   const restored = await openDirectorySource(path);
   try {
     return await showing('events compared', end, terminal, (update) =>

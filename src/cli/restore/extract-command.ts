@@ -3,14 +3,14 @@
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import { DEFINITIONS } from '../../domain/server-projection.ts';
 import { validateUserStreamId } from '../../domain/validate/validate-text.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
+import type { Archive } from '../../backup/archive.ts';
+import type { WantedRestorePoint } from '../../tools/restore/restore-store.ts';
 import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { formatEventTime, relativeTimeOf } from '../events/event-time.ts';

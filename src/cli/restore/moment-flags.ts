@@ -4,9 +4,9 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { Clock } from '../../lib/clock.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import { currentAt } from '../../transfer/backup/restore-points.ts';
-import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts';
+import type { Archive } from '../../backup/archive.ts';
+import { currentAt } from '../../backup/restore-points.ts';
+import type { WantedRestorePoint } from '../../tools/restore/restore-store.ts';
 import { eventTimeOf, relativeTimeOf } from '../events/event-time.ts';
 import { countArgument } from '../server-address.ts';
 

@@ -3,13 +3,13 @@
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
-import { shortfallOf } from '../../transfer/backup/restore-points.ts';
-import { listLineages } from '../../transfer/backup/open-archive.ts';
-import type { RestoreOptions, RestoreReport } from '../../transfer/restore/restore-store.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
+import type { Archive } from '../../backup/archive.ts';
+import { ArchiveDamage } from '../../backup/backup-error.ts';
+import { shortfallOf } from '../../backup/restore-points.ts';
+import { listLineages } from '../../backup/open-archive.ts';
+import type { RestoreOptions, RestoreReport } from '../../tools/restore/restore-store.ts';
 import { addArchiveFlags, withArchive, withTarget } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { storeLocation } from '../copy/store-location.ts';
@@ -143,8 +143,8 @@ export async function restoreInto(
   { clock, stderr, environment, interrupted: signal }: Terminal,
 ): Promise<RestoreReport> {
   const { useTarget } = await import('../copy/copy-locations.ts');
-  const { restoreStore } = await import('../../transfer/restore/restore-store.ts');
-  const { salvageStore } = await import('../../transfer/restore/salvage-store.ts');
+  const { restoreStore } = await import('../../tools/restore/restore-store.ts');
+  const { salvageStore } = await import('../../tools/restore/salvage-store.ts');
   const { RestoreMetrics } = await import('./restore-metrics.ts');
   const metrics = new RestoreMetrics(clock);
   const { GRAVEYAR_RESTORE_METRICS: address = '' } = environment;

@@ -6,15 +6,15 @@
  * archive have their own deadlines, and a process cannot exit while its disk hangs.
  */
 import { Gauge, Registry } from '@prometheus-io/client';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
-import { parseHostPort } from '../../net/host-port.ts';
-import { createHttpServer } from '../../telemetry/http-server.ts';
-import type { HttpServer } from '../../telemetry/http-server.ts';
-import { METRIC_PREFIX } from '../../telemetry/metrics/metrics-registry.ts';
-import { createPinoLogger } from '../../telemetry/pino-logger.ts';
+import { parseHostPort } from '../../runtime/net/host-port.ts';
+import { createHttpServer } from '../../runtime/telemetry/http-server.ts';
+import type { HttpServer } from '../../runtime/telemetry/http-server.ts';
+import { METRIC_PREFIX } from '../../runtime/telemetry/metrics/metrics-registry.ts';
+import { createPinoLogger } from '../../runtime/telemetry/pino-logger.ts';
 
 /** A restore stands still after this time without progress. */
 export const SILENCE_MILLIS = 300_000;

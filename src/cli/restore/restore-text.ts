@@ -4,9 +4,9 @@
  */
 import { counted } from '../../lib/text/quantities.ts';
 import { printable } from '../../lib/text/printable.ts';
-import type { CopyPurpose } from '../../transfer/copy/ports.ts';
-import type { RestoreReport } from '../../transfer/restore/restore-store.ts';
-import type { Restriction } from '../../transfer/restore/restrictions.ts';
+import type { CopyPurpose } from '../../tools/copy/ports.ts';
+import type { RestoreReport } from '../../tools/restore/restore-store.ts';
+import type { Restriction } from '../../tools/restore/restrictions.ts';
 import type { StoreLocation } from '../copy/store-location.ts';
 import { formatEventTime } from '../events/event-time.ts';
 import { shellQuoted } from '../../lib/text/shell-quoted.ts';

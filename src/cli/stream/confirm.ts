@@ -3,8 +3,8 @@
  * because a script cannot answer.
  */
 import { createInterface } from 'node:readline/promises';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { unguarded } from '../guarded-output.ts';
 import type { Terminal } from '../terminal.ts';

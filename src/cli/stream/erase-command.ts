@@ -14,7 +14,7 @@ import { INCOMPLETE, isRemainderName } from '../../domain/removal/erasure-remain
 import { describeWork } from '../../domain/removal/erasure-work.ts';
 import { mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { sizeText } from '../backup/archive-flags.ts';
 import { progressBar } from '../progress.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';

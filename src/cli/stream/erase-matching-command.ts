@@ -4,12 +4,12 @@
 import type { Command } from 'commander';
 import { checkReach } from '../../client/erasure.ts';
 import type { ErasedMatches, EraseSelector, GraveyarClient } from '../../client/index.ts';
-import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { listArgument } from '../../runtime/config/warnings/flag-warnings.ts';
 import { APPENDED_MEANWHILE, describeMatches, NOT_SCANNED } from '../../domain/removal/erasure-advice.ts';
 import { selectsNothing } from '../../domain/removal/erasure-sum.ts';
 import { describeTypeFields } from '../../domain/removal/type-fields.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { matchOf } from '../events/search-flags.ts';
 import { CommandProgress } from '../progress.ts';

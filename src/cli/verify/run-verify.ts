@@ -2,14 +2,14 @@
  * Opens the state and the connections of `graveyar verify`, runs it, and prints the report.
  */
 import { GraveyarClient } from '../../client/index.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure, stopIfInterrupted } from '../../runtime/exit/failure.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
-import type { HostPort } from '../../net/host-port.ts';
-import { SavedRuns } from '../../verify/saved-runs.ts';
-import { StateFile } from '../../verify/state.ts';
-import type { RunState } from '../../verify/state.ts';
+import type { HostPort } from '../../runtime/net/host-port.ts';
+import { SavedRuns } from '../../tools/verify/saved-runs.ts';
+import { StateFile } from '../../tools/verify/state.ts';
+import type { RunState } from '../../tools/verify/state.ts';
 import { addressesOf, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { StatusLine } from '../status-line.ts';

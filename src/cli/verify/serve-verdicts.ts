@@ -7,12 +7,12 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { ServerResponse } from 'node:http';
-import { listenFailure } from '../../exit/failure.ts';
+import { listenFailure } from '../../runtime/exit/failure.ts';
 import { delay } from '../../lib/clock.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
-import type { HostPort } from '../../net/host-port.ts';
-import type { SavedRuns } from '../../verify/saved-runs.ts';
-import type { Report } from '../../verify/verifier.ts';
+import type { HostPort } from '../../runtime/net/host-port.ts';
+import type { SavedRuns } from '../../tools/verify/saved-runs.ts';
+import type { Report } from '../../tools/verify/verifier.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { reportText } from './verify-text.ts';

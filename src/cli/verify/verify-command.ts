@@ -3,8 +3,8 @@
  */
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
-import { parseHostPort } from '../../net/host-port.ts';
-import type { HostPort } from '../../net/host-port.ts';
+import { parseHostPort } from '../../runtime/net/host-port.ts';
+import type { HostPort } from '../../runtime/net/host-port.ts';
 import { addServerFlags, durationArgument } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
 import type { VerifyFlags } from './run-verify.ts';

@@ -2,8 +2,8 @@
  * The report of `graveyar verify` as text. Pure.
  */
 import { counted } from '../../lib/text/quantities.ts';
-import type { Violation } from '../../verify/state.ts';
-import type { Report } from '../../verify/verifier.ts';
+import type { Violation } from '../../tools/verify/state.ts';
+import type { Report } from '../../tools/verify/verifier.ts';
 
 const seconds = (millis: number): string => `${(millis / 1000).toFixed(1)} s`;
 

@@ -1,7 +1,7 @@
 /**
  * Parses the addresses of a client and normalizes them to `host:port`.
  */
-import { parseHostPort, printHostPort } from '../../net/host-port.ts';
+import { parseHostPort, printHostPort } from '../../runtime/net/host-port.ts';
 import { InvalidArgumentError } from '../errors.ts';
 
 /** The default port of a server for clients. */

@@ -3,8 +3,8 @@
  * machine, unless the application accepts the risk.
  */
 import { defined } from '../../lib/assert.ts';
-import { parseHostPort } from '../../net/host-port.ts';
-import { isThisMachine } from '../../net/proxy.ts';
+import { parseHostPort } from '../../runtime/net/host-port.ts';
+import { isThisMachine } from '../../runtime/net/proxy.ts';
 import { checkKeys, checkSecret, checkText, invalid } from '../arguments.ts';
 import type { ClientOptions, Credentials } from '../client-options.ts';
 import { InvalidArgumentError } from '../errors.ts';

@@ -2,8 +2,8 @@
  * Explains why no connection was made. grpc-js reports the cause only as text, not as a code.
  */
 import { status as Code } from '@grpc/grpc-js';
-import { SILENCE } from '../../net/dial.ts';
-import { reasonOfCode } from '../../net/dial-failure.ts';
+import { SILENCE } from '../../runtime/net/dial.ts';
+import { reasonOfCode } from '../../runtime/net/dial-failure.ts';
 import { NotConnected } from '../../wire/connection.ts';
 import { GraveyarError } from '../errors.ts';
 

@@ -5,7 +5,7 @@
  * Invariant: errors quote no value from the string. After a typing mistake, any part of it may be a
  * piece of the password.
  */
-import { parseHostPort, printHostPort } from '../../net/host-port.ts';
+import { parseHostPort, printHostPort } from '../../runtime/net/host-port.ts';
 import { invalid } from '../arguments.ts';
 import type { ClientOptions, Credentials } from '../client-options.ts';
 import type { InvalidArgumentError } from '../errors.ts';

@@ -3,9 +3,9 @@
  */
 import { createSecureContext } from 'node:tls';
 import type { Clock } from '../../lib/clock.ts';
-import { certificatesOf, pemOf } from '../../net/tls/pem.ts';
-import { TlsFileError, TlsFiles } from '../../net/tls/tls-files.ts';
-import { keyPairOf } from '../../net/tls/tls-rotation.ts';
+import { certificatesOf, pemOf } from '../../runtime/net/tls/pem.ts';
+import { TlsFileError, TlsFiles } from '../../runtime/net/tls/tls-files.ts';
+import { keyPairOf } from '../../runtime/net/tls/tls-rotation.ts';
 import type { ChannelTls } from '../../wire/channel-tls.ts';
 import { checkKeys, invalid } from '../arguments.ts';
 import type { ClientTls, ClientTlsFiles } from '../client-options.ts';

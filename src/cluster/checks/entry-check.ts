@@ -5,8 +5,8 @@
  */
 import type { Message } from '../../raft/messages.ts';
 import { EntryType, messageTypeName } from '../../raft/messages.ts';
-import type { EncodedGroup } from '../../record/group.ts';
-import { decodeGroup } from '../../record/group.ts';
+import type { EncodedGroup } from '../../storage/record/group.ts';
+import { decodeGroup } from '../../storage/record/group.ts';
 import type { Refusal } from './message-check.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 

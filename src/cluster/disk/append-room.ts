@@ -10,7 +10,7 @@ import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import { diskFull, notServing } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { DiskLevel, DiskReport } from '../../ports/member-health.ts';
+import type { DiskLevel, DiskReport } from '../../storage/ports/member-health.ts';
 import type { ConfState } from '../../raft/messages.ts';
 import { isMajority } from '../rollback-detection/judge-start.ts';
 import type { MemberReport, MemberReports } from '../membership/member-report.ts';

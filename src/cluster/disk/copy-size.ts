@@ -7,8 +7,8 @@
  * leaves its data closed for long enough to be healed, and then tries again.
  */
 import { ROOM_AGAIN } from '../../domain/disk-room.ts';
-import { DISK_LEVELS } from '../../ports/member-health.ts';
-import type { DiskLevel } from '../../ports/member-health.ts';
+import { DISK_LEVELS } from '../../storage/ports/member-health.ts';
+import type { DiskLevel } from '../../storage/ports/member-health.ts';
 import type { DriverParts } from '../driver/ports.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 

@@ -4,7 +4,7 @@
  */
 import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { DiskLevel } from '../../ports/member-health.ts';
+import type { DiskLevel } from '../../storage/ports/member-health.ts';
 
 /** A file system. Sizes are in bytes. */
 export interface DiskSpace {

@@ -9,11 +9,11 @@
 import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import { delay } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
-import type { DiskLevel, DiskReport } from '../../ports/member-health.ts';
+import type { DiskLevel, DiskReport } from '../../storage/ports/member-health.ts';
 import { dataBytesIn } from '../../storage/files/directory/discarded-data.ts';
 import type { ReserveFile } from '../../storage/files/directory/reserve-file.ts';
-import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { ClusterObserver } from '../../runtime/telemetry/cluster-observer.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import type { DiskLimits, DiskSpace } from './disk-limits.ts';
 import { defaultReserve, levelAt, limitsOf, WRITE_AMPLIFICATION } from './disk-limits.ts';
 import type { MemberDisk } from './member-disk.ts';

@@ -1,7 +1,7 @@
 /**
  * The disk of a member, as the parts of the member see it. Types, and a disk that never fills.
  */
-import type { DiskLevel, DiskReport } from '../../ports/member-health.ts';
+import type { DiskLevel, DiskReport } from '../../storage/ports/member-health.ts';
 
 export interface MemberDisk {
   readonly level: DiskLevel;

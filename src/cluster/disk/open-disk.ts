@@ -9,8 +9,8 @@ import { measureSpace, nodeFileSystem } from '../../storage/files/node-file-syst
 import { DEFAULT_WRITE_BUFFER_BYTES, FIRST_LEVEL_BYTES } from '../../storage/rocks/rocks-key-value.ts';
 import type { EngineLimits } from '../../storage/rocks/rocks-key-value.ts';
 import { DEFAULT_SEGMENT_BYTES } from '../../storage/log/segment-log/open-segments.ts';
-import { SILENT_CLUSTER } from '../../telemetry/cluster-observer.ts';
-import { silentLogger } from '../../telemetry/logger.ts';
+import { SILENT_CLUSTER } from '../../runtime/telemetry/cluster-observer.ts';
+import { silentLogger } from '../../runtime/telemetry/logger.ts';
 import type { OpenReplicatedStoreOptions } from '../member-options.ts';
 import { defaultReserve, writeBufferFor } from './disk-limits.ts';
 import { DiskWatch } from './disk-watch.ts';

@@ -7,7 +7,7 @@
  */
 import { SLOW_DISK_ADVICE } from '../../domain/slow-disk.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 
 /** A sync is slow if it takes this long, beyond the time for its bytes. */
 export const SLOW_SYNC_MILLIS = 200;

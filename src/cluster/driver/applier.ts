@@ -14,14 +14,14 @@
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
-import type { AppliedListener } from '../../ports/store-reads.ts';
+import type { AppliedListener } from '../../storage/ports/store-reads.ts';
 import type { Entry } from '../../raft/messages.ts';
 import { EntryType } from '../../raft/messages.ts';
 import type { InstalledSnapshot, StateEntry } from '../../storage/state-entry.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
-import { decodeGroup } from '../../record/group.ts';
-import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { decodeGroup } from '../../storage/record/group.ts';
+import type { EncodedGroup, ItemGroup } from '../../storage/record/group.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { Failure } from './failure.ts';
 import type { ApplyBatching } from './pacing/apply-batching.ts';
 

@@ -10,7 +10,7 @@ import type { Clock } from '../../lib/clock.ts';
 import type { HardState } from '../../raft/messages.ts';
 import type { AppendTask } from '../../raft/ready.ts';
 import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
-import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
+import type { ClusterObserver } from '../../runtime/telemetry/cluster-observer.ts';
 import type { BlockingWrites } from './pacing/blocking-writes.ts';
 import type { Failure } from './failure.ts';
 

@@ -7,7 +7,7 @@
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { Entry } from '../../raft/messages.ts';
-import type { CommitOutcome } from '../../ports/store.ts';
+import type { CommitOutcome } from '../../storage/ports/store.ts';
 
 interface Proposal {
   readonly index: number;

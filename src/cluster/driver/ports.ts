@@ -4,8 +4,8 @@
 import type { Clock } from '../../lib/clock.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
 import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
-import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { ClusterObserver } from '../../runtime/telemetry/cluster-observer.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import type { MemberReports } from '../membership/member-report.ts';
 import type { PeerRecords } from '../rollback-detection/peer-records.ts';
 import type { VotePermission } from '../rollback-detection/vote-permission.ts';

@@ -9,7 +9,7 @@
  */
 import { errorMessage } from '../../lib/error-message.ts';
 import { MiB } from '../../lib/sizes.ts';
-import { isBug } from '../../telemetry/keep-trying.ts';
+import { isBug } from '../../runtime/telemetry/keep-trying.ts';
 import type { RollbackDetector } from '../rollback-detection/rollback-detector.ts';
 import type { DriverParts } from '../driver/ports.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';

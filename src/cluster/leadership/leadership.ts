@@ -8,7 +8,7 @@ import { notLeader } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
-import type { LeaderHint } from '../../ports/cluster-admin.ts';
+import type { LeaderHint } from '../../storage/ports/cluster-admin.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 
 export class Leadership {

@@ -6,8 +6,8 @@ import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import type { ClusterAdmin } from '../../storage/ports/cluster-admin.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Leadership } from './leadership.ts';
 

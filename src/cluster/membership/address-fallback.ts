@@ -6,7 +6,7 @@
  * Invariants: the listed address is tried first, and is given up only if no member reaches it. A
  * member that knows a leader keeps its address.
  */
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import type { MemberContacts } from '../rollback-detection/member-contacts.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { MemberAddresses } from '../member-options.ts';

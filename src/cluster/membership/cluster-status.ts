@@ -7,11 +7,11 @@
  */
 import { featuresAbove } from '../../domain/feature-level.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { DiskReport } from '../../ports/member-health.ts';
+import type { DiskReport } from '../../storage/ports/member-health.ts';
 import { StateType } from '../../raft/ready.ts';
 import type { ProgressStatus } from '../../raft/status.ts';
 import { ProgressState } from '../../raft/status.ts';
-import type { ClusterStatus, ErasureStatus, MemberStatus } from '../../ports/cluster-admin.ts';
+import type { ClusterStatus, ErasureStatus, MemberStatus } from '../../storage/ports/cluster-admin.ts';
 import type { MemberReports } from './member-report.ts';
 import type { Quarantine } from '../quarantine.ts';
 import type { MemberContacts } from '../rollback-detection/member-contacts.ts';

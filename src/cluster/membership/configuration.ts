@@ -9,11 +9,11 @@
  */
 import * as z from 'zod';
 import { StoreError } from '../../domain/errors.ts';
-import type { MemberInfo } from '../../ports/cluster-admin.ts';
+import type { MemberInfo } from '../../storage/ports/cluster-admin.ts';
 import type { ConfState } from '../../raft/messages.ts';
 import { EMPTY_CONF_STATE } from '../../raft/messages.ts';
-import { corruption } from '../../record/corruption.ts';
-import type { LogFields } from '../../telemetry/logger.ts';
+import { corruption } from '../../storage/record/corruption.ts';
+import type { LogFields } from '../../runtime/telemetry/logger.ts';
 import type { ClusterKeys, ClusterSecrets, Invitation } from './cluster-secrets.ts';
 import { INVITATIONS_SCHEMA, KEYS_SCHEMA, NO_SECRETS, SECRETS_SCHEMA } from './cluster-secrets.ts';
 import { errorMessage } from '../../lib/error-message.ts';

@@ -14,10 +14,10 @@
 import { membershipRefused } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
-import { keepTrying } from '../../telemetry/keep-trying.ts';
+import type { ClusterObserver } from '../../runtime/telemetry/cluster-observer.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import type { ClusterAdmin, ClusterStatus } from '../../storage/ports/cluster-admin.ts';
+import { keepTrying } from '../../runtime/telemetry/keep-trying.ts';
 import type { CopySize } from '../disk/copy-size.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Leadership } from '../leadership/leadership.ts';

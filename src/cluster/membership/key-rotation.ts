@@ -11,8 +11,8 @@
  */
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import { keepTrying } from '../../telemetry/keep-trying.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import { keepTrying } from '../../runtime/telemetry/keep-trying.ts';
 import type { MemberReports } from './member-report.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { isRotating } from './cluster-secrets.ts';

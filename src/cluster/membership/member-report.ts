@@ -9,8 +9,8 @@
  */
 import * as z from 'zod';
 import { FIRST_LEVEL } from '../../domain/feature-level.ts';
-import { DISK_LEVELS, QUARANTINE_KINDS } from '../../ports/member-health.ts';
-import type { QuarantineKind } from '../../ports/member-health.ts';
+import { DISK_LEVELS, QUARANTINE_KINDS } from '../../storage/ports/member-health.ts';
+import type { QuarantineKind } from '../../storage/ports/member-health.ts';
 
 const isKnownKind = (kind: string): kind is QuarantineKind => (QUARANTINE_KINDS as readonly string[]).includes(kind);
 

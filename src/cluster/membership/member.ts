@@ -1,7 +1,7 @@
 /**
  * Describes the members of a cluster, beyond what the Raft core knows about them.
  */
-import type { MemberInfo } from '../../ports/cluster-admin.ts';
+import type { MemberInfo } from '../../storage/ports/cluster-admin.ts';
 
 /**
  * The most members that a cluster may have, learners included. Members tell each other who they

@@ -8,7 +8,7 @@
  */
 import { inOtherCluster, membershipRefused, notLeader } from '../../domain/errors.ts';
 import { SEEDING } from '../../domain/stuck-member.ts';
-import { watchStatus } from '../../ports/watch-status.ts';
+import { watchStatus } from '../../storage/ports/watch-status.ts';
 import type { RollbackDetector } from '../rollback-detection/rollback-detector.ts';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { assert } from '../../lib/assert.ts';
@@ -27,7 +27,7 @@ import type {
   InvitationToken,
   LeaderHint,
   MemberStatus,
-} from '../../ports/cluster-admin.ts';
+} from '../../storage/ports/cluster-admin.ts';
 import { credentialsOf, isRotating, newClusterKey, rotatedKeys } from './cluster-secrets.ts';
 import type { StatusParts } from './cluster-status.ts';
 import { clusterStatus, erasureStatus } from './cluster-status.ts';

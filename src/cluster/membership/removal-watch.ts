@@ -9,8 +9,8 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
-import type { MemberInfo } from '../../ports/cluster-admin.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { MemberInfo } from '../../storage/ports/cluster-admin.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Configuration } from './configuration.ts';
 import { memberIds } from './configuration.ts';

@@ -6,8 +6,8 @@
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { confChange, ConfChangeTransition, ConfChangeType } from '../../raft/conf-change/conf-change.ts';
-import { keepTrying } from '../../telemetry/keep-trying.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import { keepTrying } from '../../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { encodeContext } from './configuration.ts';
 import type { Discovery } from './joining/discovery.ts';

@@ -8,7 +8,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { Message } from '../../raft/messages.ts';
 import { MessageType } from '../../raft/messages.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { Purpose } from '../../wire/gen/graveyar/raft/v1/peer.ts';
 import type { FrameConnection } from './frames/frame-connection.ts';
 import type { QueueBounds } from './outgoing-queue.ts';

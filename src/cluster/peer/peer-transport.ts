@@ -8,7 +8,7 @@ import type { Introduced, Peer, SnapshotSource, Transport, TransportReceivers, T
 import { notServing } from '../../domain/errors.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
-import type { BoundAddress } from '../../net/listen.ts';
+import type { BoundAddress } from '../../runtime/net/listen.ts';
 import type { Message } from '../../raft/messages.ts';
 import { Introduction as IntroductionMessage, Purpose } from '../../wire/gen/graveyar/raft/v1/peer.ts';
 import type { AuditEntry } from '../../wire/gen/graveyar/raft/v1/peer.ts';

@@ -6,7 +6,7 @@ import { beyondEnd } from '../../domain/beyond-end.ts';
 import { membershipRefused } from '../../domain/errors.ts';
 import { BUILD_VERSION } from '../../lib/build-info.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { watchStatus } from '../../ports/watch-status.ts';
+import { watchStatus } from '../../storage/ports/watch-status.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
 import type {
   ClusterAdmin,
@@ -14,7 +14,7 @@ import type {
   ErasureStatus,
   MemberInfo,
   MemberStatus,
-} from '../../ports/cluster-admin.ts';
+} from '../../storage/ports/cluster-admin.ts';
 import type { DiskWatch } from '../disk/disk-watch.ts';
 import { byName, shownDisk } from '../membership/cluster-status.ts';
 import type { Configuration } from '../membership/configuration.ts';

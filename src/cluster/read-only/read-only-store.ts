@@ -10,7 +10,7 @@ import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
 import { StateReads } from '../../storage/state/state-reads.ts';
-import type { CommitOutcome, DecisionGrant, Store } from '../../ports/store.ts';
+import type { CommitOutcome, DecisionGrant, Store } from '../../storage/ports/store.ts';
 
 export interface ReadOnlyStoreParts {
   readonly state: EventState;

@@ -14,7 +14,7 @@ import { MessageType } from '../../raft/messages.ts';
 import { decodeChecked, encodeChecked } from '../../lib/text/checked-json.ts';
 import type { TextFile } from '../../storage/files/directory/text-file.ts';
 import { isOutOfSpace } from '../../storage/files/out-of-space.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import type { EntryId, MemberStart, PeerRecord } from './attestation.ts';
 import { isBehind } from './attestation.ts';
 

@@ -5,7 +5,7 @@
  * The README.md in this folder explains why this is safe.
  */
 import type { Clock } from '../../lib/clock.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { TERM_JUMP_MAX } from '../checks/message-check.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from '../membership/configuration.ts';

@@ -12,9 +12,9 @@ import type { AccessControl, CallInfo, ProjectionGuard } from '../../security/ac
 import { AuditedPipeline } from '../../security/audit/audited-pipeline.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts';
-import type { StreamNeed } from '../../security/decide.ts';
+import type { StreamNeed } from '../../domain/access/decide.ts';
 import { GuardedPipeline } from '../../security/guarded-pipeline.ts';
-import type { AccessAction, MethodAction } from '../../security/role.ts';
+import type { AccessAction, MethodAction } from '../../domain/access/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { callerOf } from '../calls/call.ts';

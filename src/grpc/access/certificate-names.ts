@@ -2,7 +2,7 @@
  * The names in a client certificate that a user may have: DNS names and e-mail addresses of the
  * subject's alternative names, then the subject's common name.
  */
-import { alternativeNames } from '../../net/tls/alternative-names.ts';
+import { alternativeNames } from '../../runtime/net/tls/alternative-names.ts';
 import type { Call } from '../calls/call.ts';
 
 /** The list is empty only if the client has presented no certificate of a trusted authority. */

@@ -1,7 +1,7 @@
 /**
  * What callers need to call each method. A method without a rule does not compile.
  */
-import type { MethodAction } from '../../security/role.ts';
+import type { MethodAction } from '../../domain/access/role.ts';
 import type { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
 import type { ClusterService } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';

@@ -8,7 +8,7 @@ import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import { loginOf } from '../../security/authentication/authenticator.ts';
 import type { Caller } from '../../security/caller.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { ClusterService } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
 

@@ -2,7 +2,7 @@
  * What calls may use of the connection and the stream that carry them.
  */
 import { constants } from 'node:http2';
-import type { RemoteEnd } from '../../net/connection-gate.ts';
+import type { RemoteEnd } from '../../runtime/net/connection-gate.ts';
 
 /** What calls may use of their HTTP/2 session. */
 export interface CallConnection {

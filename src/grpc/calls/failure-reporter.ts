@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { StoreError } from '../../domain/errors.ts';
 import { InvariantViolation } from '../../lib/assert.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { isShown } from '../../wire/error-details.ts';
 import { PassedOnFailure, ProtocolError, failureOf, internalFailure, protocolFailure } from '../../wire/status.ts';
 import type { EncodedFailure } from '../../wire/status.ts';

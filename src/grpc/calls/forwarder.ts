@@ -7,7 +7,7 @@
  */
 import { status as Code } from '@grpc/grpc-js';
 import type { Client, ServiceError } from '@grpc/grpc-js';
-import type { ClusterAdmin, LeaderHint } from '../../ports/cluster-admin.ts';
+import type { ClusterAdmin, LeaderHint } from '../../storage/ports/cluster-admin.ts';
 import { notLeader, StoreError, isStoreError } from '../../domain/errors.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import { delay } from '../../lib/clock.ts';

@@ -8,7 +8,7 @@ import { createServer } from 'node:http';
 import type { ServerHttp2Stream } from 'node:http2';
 import { Socket } from 'node:net';
 import type { Clock } from '../../lib/clock.ts';
-import type { ClosedConnection } from '../../net/connection-gate.ts';
+import type { ClosedConnection } from '../../runtime/net/connection-gate.ts';
 
 /** How long a client may take to send its request and to read the answer. */
 export const HTTP_MILLIS = 10_000;

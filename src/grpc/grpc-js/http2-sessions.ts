@@ -12,7 +12,7 @@ import type { Server } from '@grpc/grpc-js';
 import { defined } from '../../lib/assert.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
-import type { ClosedConnection } from '../../net/connection-gate.ts';
+import type { ClosedConnection } from '../../runtime/net/connection-gate.ts';
 import { closeAtExpiry } from './client-certificates.ts';
 
 /** The time from the answer to a ping until the next ping. */

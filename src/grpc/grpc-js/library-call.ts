@@ -9,7 +9,7 @@ import type { PeerCertificate } from 'node:tls';
 import { Metadata, ServerInterceptingCall } from '@grpc/grpc-js';
 import type { ServerInterceptingCallInterface, ServerInterceptor } from '@grpc/grpc-js';
 import { defined } from '../../lib/assert.ts';
-import type { RemoteEnd } from '../../net/connection-gate.ts';
+import type { RemoteEnd } from '../../runtime/net/connection-gate.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
 import type { CallStatus } from '../../wire/status.ts';
 import type { Call, CallListener, MessageDecoder, MethodShape } from '../calls/call.ts';

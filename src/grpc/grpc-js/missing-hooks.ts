@@ -7,7 +7,7 @@ import { connect, performServerHandshake } from 'node:http2';
 import type { ServerHttp2Stream } from 'node:http2';
 import { Duplex, duplexPair, PassThrough } from 'node:stream';
 import { Server } from '@grpc/grpc-js';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { streamHandlerOf } from './new-calls.ts';
 import { stopReadingAhead } from './read-ahead.ts';
 import { knowsStreamsOf } from './connection-streams.ts';

@@ -10,14 +10,14 @@ import { limits } from '../../domain/limits.ts';
 import { APPEND_BYTES_LIMIT, EVENT_BYTES_LIMIT } from '../../domain/validate/validate-append.ts';
 import { countText, invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { ErrorStatus } from '../calls/identified-call.ts';
-import { parseHostPort } from '../../net/host-port.ts';
+import { parseHostPort } from '../../runtime/net/host-port.ts';
 import { NO_CREDENTIALS } from '../../security/authentication/authenticator.ts';
 import { clip } from '../../wire/error-details.ts';
 import type { CallStatus } from '../../wire/status.ts';
-import { CompatibleError } from './compatible-error.ts';
+import { CompatibleError } from '../../wire/kurrent/compatible-error.ts';
 import { versionNumber } from './values/expected-version.ts';
 import { groupExists, groupNotFound } from './consumer-groups/group-failures.ts';
-import { splitName } from './consumer-groups/group-target.ts';
+import { splitName } from '../../wire/kurrent/group-target.ts';
 
 /** The field of an INVALID_ARGUMENT error for an event without type or content type. */
 export const REQUIRED_METADATA = 'metadata';

@@ -2,13 +2,13 @@
  * Tells clients which members there are, and which one leads. They connect to the addresses given
  * here.
  */
-import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
-import { parseHostPort } from '../../net/host-port.ts';
+import type { ClusterAdmin } from '../../storage/ports/cluster-admin.ts';
+import { parseHostPort } from '../../runtime/net/host-port.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { ClusterInfo, MemberInfo_VNodeState } from '../../wire/gen/bigint/kurrent/v1/gossip.ts';
 import type { MemberInfo } from '../../wire/gen/bigint/kurrent/v1/gossip.ts';
 import { ticks } from './values/ticks.ts';
-import { writeUuid } from './values/uuid.ts';
+import { writeUuid } from '../../wire/kurrent/uuid.ts';
 
 /** Used when the client has left the port out, as HTTP allows. */
 const HTTPS_PORT = 443;

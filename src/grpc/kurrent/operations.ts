@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../domain/errors.ts';
 import type { GroupsOf } from '../access/groups-for-calls.ts';
-import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
+import type { ClusterAdmin } from '../../storage/ports/cluster-admin.ts';
 import { OperationsService, SetNodePriorityReq, StartedScavenge } from '../../wire/gen/bigint/kurrent/v1/operations.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import { unary } from '../calls/unary-call.ts';

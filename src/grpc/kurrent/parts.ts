@@ -1,7 +1,7 @@
 /**
  * What the methods of this folder work with.
  */
-import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
+import type { ClusterAdmin } from '../../storage/ports/cluster-admin.ts';
 import { notLeader } from '../../domain/errors.ts';
 import type { SourcePlaces } from '../../domain/move/source-places.ts';
 import type { ServedCall } from '../calls/identified-call.ts';

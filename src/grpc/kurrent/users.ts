@@ -12,11 +12,11 @@ import type { AccessControl } from '../../security/access-control.ts';
 import type { StoredUser } from '../../security/access-events.ts';
 import type { Accounts, UserChange } from '../../security/accounts/accounts.ts';
 import { changePassword } from '../../security/accounts/change-password.ts';
-import { ADMINISTRATOR } from '../../security/role.ts';
+import { ADMINISTRATOR } from '../../domain/access/role.ts';
 import { clip } from '../../wire/error-details.ts';
 import { AccountRequest, AccountResponse, PasswordChangeRequest } from '../../wire/gen/bigint/kurrent/v1/users.ts';
 import type { AccountRequest_Account as Account, UsersService } from '../../wire/gen/bigint/kurrent/v1/users.ts';
-import { CompatibleError } from './compatible-error.ts';
+import { CompatibleError } from '../../wire/kurrent/compatible-error.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 
 /** The built-in groups, with the roles that mean the same. */

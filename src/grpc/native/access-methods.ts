@@ -14,7 +14,7 @@ import { changePassword } from '../../security/accounts/change-password.ts';
 import { NO_VERSION, VERSION } from '../../security/accounts/seen-version.ts';
 import type { SeenVersion } from '../../security/accounts/seen-version.ts';
 import type { Caller } from '../../security/caller.ts';
-import { listsOf } from '../../security/default-acl.ts';
+import { listsOf } from '../../domain/access/default-acl.ts';
 import { isBuiltIn } from '../../security/directory.ts';
 import { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
 import type { ChangeUserRequest, Token as TokenMessage } from '../../wire/gen/graveyar/v1/access.ts';

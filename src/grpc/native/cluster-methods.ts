@@ -3,9 +3,9 @@
  * changes and the list of members. Removing an unknown member succeeds, so that a client can repeat
  * the request after a lost response. Ids are never reused.
  */
-import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
+import type { ClusterAdmin, ClusterStatus } from '../../storage/ports/cluster-admin.ts';
 import { invalidArgument, validateText } from '../../domain/validate/validate-text.ts';
-import { parseHostPort } from '../../net/host-port.ts';
+import { parseHostPort } from '../../runtime/net/host-port.ts';
 import { bindService } from '../calls/bind-service.ts';
 import type { Binder } from '../calls/bind-service.ts';
 import { discoveryMessage, memberMessage, stateMessage } from './cluster-state.ts';

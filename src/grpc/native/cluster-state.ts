@@ -2,8 +2,8 @@
  * Encodes what a member knows about its cluster.
  */
 import { faultOf } from '../../domain/stuck-member.ts';
-import type { ArchiveStatus } from '../../ports/backups.ts';
-import type { ClusterStatus, MemberRole as Role, MemberStatus } from '../../ports/cluster-admin.ts';
+import type { ArchiveStatus } from '../../storage/ports/backups.ts';
+import type { ClusterStatus, MemberRole as Role, MemberStatus } from '../../storage/ports/cluster-admin.ts';
 import { MemberRole } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { ClusterMember, ClusterState } from '../../wire/gen/graveyar/v1/cluster.ts';
 

@@ -32,7 +32,7 @@ import { afterDryRun, eraseMatching } from '../../pipeline/erase/erase-matching.
 import type { MatchingErasure, MatchingPage, Resumption } from '../../pipeline/erase/erase-matching.ts';
 import type { Found, Selection } from '../../pipeline/erase/find-targets.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
-import type { Backups } from '../../ports/backups.ts';
+import type { Backups } from '../../storage/ports/backups.ts';
 import { EraseMatchingRequest, EraseMatchingResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import type { UnaryMethod } from '../calls/unary-call.ts';

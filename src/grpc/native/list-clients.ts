@@ -5,7 +5,7 @@
 import { worstFirst } from '../../domain/connected-client.ts';
 import type { ClientList } from '../../domain/connected-client.ts';
 import { errorMessage } from '../../lib/error-message.ts';
-import type { ClusterStatus } from '../../ports/cluster-admin.ts';
+import type { ClusterStatus } from '../../storage/ports/cluster-admin.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { ClusterService, ListClientsResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { CallContext } from '../calls/call-context.ts';

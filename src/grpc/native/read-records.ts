@@ -2,9 +2,9 @@
  * The method ReadRecords: its request and its responses.
  */
 import { notServing } from '../../domain/errors.ts';
-import type { Backups, RecordBatch, RecordRead } from '../../ports/backups.ts';
-import { checksum } from '../../record/checksum.ts';
-import { groupBytesOf } from '../../record/group.ts';
+import type { Backups, RecordBatch, RecordRead } from '../../storage/ports/backups.ts';
+import { checksum } from '../../storage/record/checksum.ts';
+import { groupBytesOf } from '../../storage/record/group.ts';
 import { ReadRecordsRequest, ReadRecordsResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
 import { asBuffer, decodeRequest } from '../../wire/request-reader.ts';
 import type { StreamingMethod } from '../calls/streaming-call.ts';

@@ -7,7 +7,7 @@ import type { Socket } from 'node:net';
 import type { PeerCertificate } from 'node:tls';
 import type { status as Code } from '@grpc/grpc-js';
 import type { ErrorDetails } from '../../domain/errors.ts';
-import type { RemoteEnd } from '../../net/connection-gate.ts';
+import type { RemoteEnd } from '../../runtime/net/connection-gate.ts';
 import type { MethodShape } from '../calls/call.ts';
 import type { TransportSettings } from '../grpc-js/call-transport.ts';
 

@@ -1,7 +1,7 @@
 /**
  * The certificates of a worker. The main thread reads the files and decides when they change.
  */
-import type { TlsMaterial, TlsSource } from '../../net/tls/tls-source.ts';
+import type { TlsMaterial, TlsSource } from '../../runtime/net/tls/tls-source.ts';
 import type { ClonedTls } from './protocol.ts';
 
 export class RelayedTls implements TlsSource {

@@ -3,8 +3,8 @@
  */
 import type { Socket } from 'node:net';
 import { defined } from '../../lib/assert.ts';
-import type { WorkerConnection } from '../../net/connection-gate.ts';
-import type { TlsSource } from '../../net/tls/tls-source.ts';
+import type { WorkerConnection } from '../../runtime/net/connection-gate.ts';
+import type { TlsSource } from '../../runtime/net/tls/tls-source.ts';
 import type { TransportSettings } from '../grpc-js/call-transport.ts';
 import { readsAtOnce } from './relayed-calls.ts';
 import { cloneTls } from './relayed-tls.ts';

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import { defined } from '../../lib/assert.ts';
 import { ChurningMap } from '../../lib/collections/churning-map.ts';
 import { systemClock, yieldToEventLoop } from '../../lib/clock.ts';
-import { ConnectionGate } from '../../net/connection-gate.ts';
+import { ConnectionGate } from '../../runtime/net/connection-gate.ts';
 import { CallTurns } from '../calls/limits/call-turns.ts';
 import type { MethodShape } from '../calls/call.ts';
 import { openTransport } from '../grpc-js/call-transport.ts';

@@ -9,7 +9,7 @@ import { InvariantViolation } from '../../lib/assert.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { ClosedConnection, WorkerConnection } from '../../net/connection-gate.ts';
+import type { ClosedConnection, WorkerConnection } from '../../runtime/net/connection-gate.ts';
 import { WorkerBacklog } from './backlog.ts';
 import { deliver, WorkerLink } from './link.ts';
 import type { MessageBatch } from './link.ts';

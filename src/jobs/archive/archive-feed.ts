@@ -9,12 +9,12 @@ import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.
 import { liveSource } from '../../pipeline/read/read-records.ts';
 import { storeTime } from '../../pipeline/store-time.ts';
 import type { StoreTimeParts } from '../../pipeline/store-time.ts';
-import type { RecordSource } from '../../ports/record-source.ts';
-import { appendRecords } from '../../transfer/backup/append-records.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
-import { currentAt, gapsOf } from '../../transfer/backup/restore-points.ts';
-import { proveSameHistory, rolledBack } from '../../transfer/backup/same-history.ts';
+import type { RecordSource } from '../../storage/ports/record-source.ts';
+import { appendRecords } from '../../backup/append-records.ts';
+import type { Archive } from '../../backup/archive.ts';
+import { ArchiveDamage } from '../../backup/backup-error.ts';
+import { currentAt, gapsOf } from '../../backup/restore-points.ts';
+import { proveSameHistory, rolledBack } from '../../backup/same-history.ts';
 import { Unarchived } from './unarchived.ts';
 
 /** New events are batched for this long, because each file costs a request. */

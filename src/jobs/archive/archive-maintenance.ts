@@ -4,12 +4,12 @@
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { isNear, offsetOf, STEADY_MILLIS, AHEAD_MICROS } from '../../lib/checked-clock.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import { carryOutErasures } from '../../transfer/backup/maintenance/erase-content.ts';
-import { mergeFiles } from '../../transfer/backup/maintenance/merge-files.ts';
-import { pruneArchive } from '../../transfer/backup/maintenance/prune-archive.ts';
-import { eraseElsewhere } from '../../transfer/backup/maintenance/related-lineages.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import type { Archive } from '../../backup/archive.ts';
+import { carryOutErasures } from '../../backup/maintenance/erase-content.ts';
+import { mergeFiles } from '../../backup/maintenance/merge-files.ts';
+import { pruneArchive } from '../../backup/maintenance/prune-archive.ts';
+import { eraseElsewhere } from '../../backup/maintenance/related-lineages.ts';
 
 /** A listing finds what others have done to the archive, also while the store is idle. */
 export const LIST_MILLIS = 300_000;

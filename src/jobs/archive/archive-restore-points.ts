@@ -5,10 +5,10 @@
  * gap is a loss only if it arose in new events, after the archive had caught up once.
  */
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import type { Gap } from '../../transfer/backup/format/gaps.ts';
-import { gapsOf, restorableWindows } from '../../transfer/backup/restore-points.ts';
-import type { RestorableWindow } from '../../transfer/backup/restore-points.ts';
+import type { Archive } from '../../backup/archive.ts';
+import type { Gap } from '../../backup/format/gaps.ts';
+import { gapsOf, restorableWindows } from '../../backup/restore-points.ts';
+import type { RestorableWindow } from '../../backup/restore-points.ts';
 
 const LOST_MAX = 16;
 

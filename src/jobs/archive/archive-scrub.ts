@@ -7,11 +7,11 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import { ArchiveDamage, isBackupError } from '../../transfer/backup/backup-error.ts';
-import { folderOf, MARKS, RECORDS } from '../../transfer/backup/format/names.ts';
-import type { RecordFile } from '../../transfer/backup/format/names.ts';
-import { manifestIn } from '../../transfer/backup/open-archive.ts';
+import type { Archive } from '../../backup/archive.ts';
+import { ArchiveDamage, isBackupError } from '../../backup/backup-error.ts';
+import { folderOf, MARKS, RECORDS } from '../../backup/format/names.ts';
+import type { RecordFile } from '../../backup/format/names.ts';
+import { manifestIn } from '../../backup/open-archive.ts';
 
 /** How often the archive's manifest and marker files are verified. */
 export const SCRUB_MILLIS = 60_000;

@@ -9,12 +9,12 @@ import { withDeadline } from '../../lib/flow/deadline.ts';
 import { isStoreError, notServing } from '../../domain/errors.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import type { ArchivedRecords, ArchiveErasure } from '../../ports/backups.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { Archive } from '../../transfer/backup/archive.ts';
-import { MissingFile } from '../../transfer/backup/backup-error.ts';
-import { linkAt } from '../../transfer/backup/chain.ts';
-import { unretiredLineages } from '../../transfer/backup/maintenance/related-lineages.ts';
+import type { ArchivedRecords, ArchiveErasure } from '../../storage/ports/backups.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import type { Archive } from '../../backup/archive.ts';
+import { MissingFile } from '../../backup/backup-error.ts';
+import { linkAt } from '../../backup/chain.ts';
+import { unretiredLineages } from '../../backup/maintenance/related-lineages.ts';
 
 export interface ErasureReadParts {
   /** Resolves with null while the leader has not opened the archive. */

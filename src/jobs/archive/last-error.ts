@@ -3,9 +3,9 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
-import { FailureLog } from '../../telemetry/keep-trying.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import { BackupError } from '../../transfer/backup/backup-error.ts';
+import { FailureLog } from '../../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import { BackupError } from '../../backup/backup-error.ts';
 
 const TEXT_LENGTH_MAX = 1_000;
 

@@ -3,9 +3,9 @@
  * each would call for the next one.
  */
 import { ARCHIVE_STREAM } from '../../domain/removal/archive-checkpoint.ts';
-import { endOf } from '../../ports/record-source.ts';
-import type { Store } from '../../ports/store.ts';
-import { RemovedRange } from '../../record/removed-records.ts';
+import { endOf } from '../../storage/ports/record-source.ts';
+import type { Store } from '../../storage/ports/store.ts';
+import { RemovedRange } from '../../storage/record/removed-records.ts';
 
 /** An event that waits for the archive. */
 export interface UnarchivedEvent {

@@ -18,7 +18,7 @@ import { keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { assert } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../storage/ports/store.ts';
 import { noneMissed } from './delay/missed-events.ts';
 import type { GroupParts } from './group-runner.ts';
 import { storeParkings } from './imported-parkings.ts';

@@ -12,7 +12,7 @@ import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { delay } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
 import { checkpointAt, listedEvents, mergeEvents, NO_REPLAY } from './dispatch/checkpoint.ts';
 import type { GroupCheckpoint } from './dispatch/checkpoint.ts';

@@ -4,7 +4,7 @@
 import type { ParkedFilter } from '../../domain/consumer-group.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { defined } from '../../lib/assert.ts';
-import { messageEvent } from '../../record/wire-events.ts';
+import { messageEvent } from '../../storage/record/wire-events.ts';
 import type { GroupParts } from './group-runner.ts';
 import { linkedSource } from './schedule/due-source.ts';
 import { readParked, sourcePlaceOf } from './state/parked-events.ts';

@@ -4,7 +4,7 @@
  */
 import type { GroupStall, StallReason } from '../../domain/consumer-group.ts';
 import { countText } from '../../domain/validate/validate-text.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { PARKED_MAX } from './dispatch/parking-lot.ts';
 
 const PARKED_LIMIT = `${countText(PARKED_MAX)} events are parked, the most allowed, so others are retried instead: replay or discard parked events`;

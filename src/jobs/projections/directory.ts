@@ -16,7 +16,7 @@ import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
 import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { checkTimeZones } from './time-zones.ts';
 import { isUpgrade } from './editing/deployment.ts';

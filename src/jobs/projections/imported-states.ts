@@ -12,7 +12,7 @@ import { IMPORT_STEP, projectionError } from '../../domain/server-projection.ts'
 import type { ServerProjectionImport } from '../../domain/server-projection.ts';
 import { invalidArgument, validateText } from '../../domain/validate/validate-text.ts';
 import { isJsonText } from '../../lib/text/json-scanner.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import { outputEvent, partitionResultStream, RESULT_TAG, RESULTS_PREFIX, resultTag, validateTarget } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';

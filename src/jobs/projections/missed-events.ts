@@ -8,9 +8,9 @@
  */
 import { KEEP_ALL, keepsAll } from '../../domain/removal/retention.ts';
 import { subjectOf } from '../../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
-import { eventsOf } from '../../record/stored-append.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
+import { RecordStub, RemovedRange } from '../../storage/record/removed-records.ts';
+import { eventsOf } from '../../storage/record/stored-append.ts';
 import { mayHaveMetadata } from '../may-have-metadata.ts';
 import type { Feed } from './feed.ts';
 import { RESULTS_PREFIX } from './output.ts';

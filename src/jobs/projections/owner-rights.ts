@@ -4,7 +4,7 @@
 import type { GroupSource } from '../../domain/consumer-group.ts';
 import { permissionDenied } from '../../domain/errors.ts';
 import type { OwnerAccess } from '../../security/access-control.ts';
-import { mayTouchSource, mayUseProjection, NEEDS } from '../../security/decide.ts';
+import { mayTouchSource, mayUseProjection, NEEDS } from '../../domain/access/decide.ts';
 import type { ScriptDefinition } from './sandbox/script.ts';
 
 export class OwnerRights {

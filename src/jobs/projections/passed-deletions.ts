@@ -4,7 +4,7 @@
  * tells that an earlier script has passed it. So such an update notes the time of its position.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import type { Deletion } from './feed.ts';
 import type { Checkpoint } from './records.ts';
 import type { ScriptDefinition } from './sandbox/script.ts';

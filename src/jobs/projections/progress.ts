@@ -11,7 +11,7 @@ import { isStoreError, notServing } from '../../domain/errors.ts';
 import type { ErrorCode } from '../../domain/errors.ts';
 import { defined } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import { checkpointPart, completeEnd, isBeforeOutput, isFence, removalParts } from './records.ts';
 import type { Checkpoint, StoredProjection } from './records.ts';
 

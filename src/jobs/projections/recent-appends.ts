@@ -9,10 +9,10 @@ import { lossAt } from '../../domain/removal/erasure.ts';
 import type { Erasure } from '../../domain/removal/erasure.ts';
 import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
-import { eraseEvents } from '../../record/erase-events.ts';
-import { StoredRecord } from '../../record/record.ts';
-import { isPlaceholder } from '../../record/stored-append.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { eraseEvents } from '../../storage/record/erase-events.ts';
+import { StoredRecord } from '../../storage/record/record.ts';
+import { isPlaceholder } from '../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import { erasuresAmong } from './store-events.ts';
 
 /** The appends that were applied together: those of ordinary streams, and their metadata. */

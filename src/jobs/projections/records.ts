@@ -9,7 +9,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { CHECKPOINT_TYPE, DEFINITIONS } from '../../domain/server-projection.ts';
 import type { ServerProjectionFault } from '../../domain/server-projection.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import type { Owner } from '../../security/owner.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
 import type { OutputPattern } from './erasing/output-patterns.ts';

@@ -15,7 +15,7 @@ import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
 import { allEnded } from '../../lib/flow/all-ended.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import type { Deletion, Feed } from './feed.ts';
 import type { Reading } from './missed-events.ts';
 import { ancestorsOf, causeOf, outputEvent, partitionResultStream, resultStream, resultTag } from './output.ts';

@@ -5,7 +5,7 @@ import type { StoreError } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { AccessControl } from '../../security/access-control.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import type { Sweeps } from './erasing/sweeps.ts';
 import type { FeedParts } from './feed.ts';
 import type { WriteParts } from './progress.ts';

@@ -13,7 +13,7 @@ import { errorMessage } from '../../lib/error-message.ts';
 import { allEnded } from '../../lib/flow/all-ended.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
-import { countFailures, FailureLog } from '../../telemetry/keep-trying.ts';
+import { countFailures, FailureLog } from '../../runtime/telemetry/keep-trying.ts';
 import { ClearingSteps } from './erasing/clearing-steps.ts';
 import { followErasures, rebuildErased } from './erasing/erasure-follower.ts';
 import type { FollowerParts } from './erasing/erasure-follower.ts';

@@ -8,7 +8,7 @@
 import { hash, randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../domain/append.ts';
 import { METADATA_EVENT_TYPE } from '../../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
 import { ANY } from './records.ts';
 import { newestEvent } from './store-events.ts';

@@ -8,9 +8,9 @@ import { limits } from '../../domain/limits.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { Erasure } from '../../domain/removal/erasure.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
-import { eventsOf } from '../../record/stored-append.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import { eventsOf } from '../../storage/record/stored-append.ts';
 
 /** Yields the events of a stream from a revision on, in chunks. A tombstoned stream has none. */
 export async function* streamChunks(

@@ -9,7 +9,7 @@ import type { ProposedEvent } from '../../domain/event.ts';
 import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { KEEP_ALL, streamExists } from '../../domain/removal/retention.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import { outputEvent, RESULT_TAG, trackingNote } from './output.ts';
 import type { Cause } from './output.ts';
 import { ANY } from './records.ts';

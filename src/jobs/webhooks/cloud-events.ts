@@ -10,7 +10,7 @@ import { createHmac, hash } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isJsonText } from '../../lib/text/json-scanner.ts';
-import { asBuffer } from '../../record/utf8.ts';
+import { asBuffer } from '../../storage/record/utf8.ts';
 
 const JSON_TYPE = /^$|[/+]json\s*(?:;|$)/i;
 /** Formatting a date is slow, and neighbouring events mostly share their second. */

@@ -6,10 +6,10 @@
 import { DEFAULT_WEBHOOK, WEBHOOK_RANGES } from '../../domain/consumer-group.ts';
 import { countText, invalidArgument, validateText } from '../../domain/validate/validate-text.ts';
 import { errorMessage } from '../../lib/error-message.ts';
-import { allows } from '../../net/destinations.ts';
-import type { AllowedDestination } from '../../net/destinations.ts';
-import { placeOf, printHostPort } from '../../net/host-port.ts';
-import { certificatesOf } from '../../net/tls/pem.ts';
+import { allows } from '../../runtime/net/destinations.ts';
+import type { AllowedDestination } from '../../runtime/net/destinations.ts';
+import { placeOf, printHostPort } from '../../runtime/net/host-port.ts';
+import { certificatesOf } from '../../runtime/net/tls/pem.ts';
 import type { StoredWebhook, WebhookChange } from '../consumer-groups/state/webhook-record.ts';
 import { basicOf } from './connect.ts';
 import { openSecrets, sealSecrets } from './secrets.ts';

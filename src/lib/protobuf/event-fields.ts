@@ -1,7 +1,7 @@
 /**
  * The fields of one event as the protobuf message graveyar.v1.RecordedEvent. The Event of a request
- * has the first six of them. `src/record` writes and reads the message by hand, so that storage
- * needs no generated code and each event is encoded only once. Tests check the tags.
+ * has the first six of them. `src/storage/record` writes and reads the message by hand, so that
+ * storage needs no generated code and each event is encoded only once. Tests check the tags.
  *
  * Wire format: https://protobuf.dev/programming-guides/encoding/. Field order: id, type, tags,
  * content type, stream id, revision, position, created at, source position, data, metadata. The

@@ -9,7 +9,7 @@ import type { StoreError } from '../../domain/errors.ts';
 import { notServing } from '../../domain/errors.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isSystemStream, readMetadataRules } from '../../domain/removal/stream-metadata.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../storage/ports/store.ts';
 import type { GroupImports } from '../import/group-imports.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
 import type { GroupTime } from './event-clock.ts';

@@ -14,7 +14,7 @@ import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts'
 import { metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { assert } from '../../lib/assert.ts';
 import { ChurningMap } from '../../lib/collections/churning-map.ts';
-import type { StoreTail } from '../../ports/store.ts';
+import type { StoreTail } from '../../storage/ports/store.ts';
 import { InFlightStream } from './in-flight-stream.ts';
 import { RecentEvents } from './conditions/recent-events.ts';
 

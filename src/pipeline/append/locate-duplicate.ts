@@ -10,7 +10,7 @@ import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { mayForget } from '../../domain/removal/kept-ids.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../storage/ports/store.ts';
 import type { DecisionOverlay } from './decision-overlay.ts';
 import type { InFlightState } from './in-flight-state.ts';
 

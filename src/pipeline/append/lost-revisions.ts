@@ -2,7 +2,7 @@
  * Refuses appends that rely on a revision or a position which a restore has lost. The check is part
  * of the pipeline's loop, so that the appends of a session keep their order.
  */
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../storage/ports/store.ts';
 import { foreignOrigins, readForks, refusalOfOrigin } from '../check-store-identity.ts';
 import type { PendingAppend } from './pending-append.ts';
 

@@ -8,7 +8,7 @@ import type { Accepted } from '../../domain/decide.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import type { ChurningMap } from '../../lib/collections/churning-map.ts';
 import type { LinkedQueue, QueueItem } from '../../lib/collections/linked-queue.ts';
-import type { AppendOutcome, PipelineObserver } from '../../telemetry/pipeline-observer.ts';
+import type { AppendOutcome, PipelineObserver } from '../../runtime/telemetry/pipeline-observer.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Importer } from '../event-pipeline.ts';
 import { ConditionProgress } from './conditions/condition-progress.ts';

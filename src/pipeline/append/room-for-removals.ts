@@ -8,7 +8,7 @@
 import type { StreamAppend } from '../../domain/append.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../storage/ports/store.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 /** Appends wait at most this long, which covers several measurements of each member's disk. */

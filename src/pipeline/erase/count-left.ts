@@ -9,8 +9,8 @@ import type { Nearby, SearchCondition } from '../../domain/query/search.ts';
 import { SNAPSHOT_TYPE } from '../../domain/removal/command-snapshot.ts';
 import type { NearMatches, StreamShare } from '../../domain/removal/erasure-sum.ts';
 import { MiB } from '../../lib/sizes.ts';
-import { LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
-import { readSummaries } from '../../record/event-summaries.ts';
+import { LOAD_EVENTS_MAX } from '../../storage/ports/store-reads.ts';
+import { readSummaries } from '../../storage/record/event-summaries.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
 import { lastEvent, streamBatches } from '../read/stream-reads.ts';
 

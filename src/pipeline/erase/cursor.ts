@@ -3,7 +3,7 @@
  */
 import type { RecordedEvent } from '../../domain/event.ts';
 import type { Unreached } from '../../domain/removal/erasure.ts';
-import type { ArchivedRecords } from '../../ports/backups.ts';
+import type { ArchivedRecords } from '../../storage/ports/backups.ts';
 import type { CallerPipeline, EventPipeline } from '../event-pipeline.ts';
 
 /** Where the next batch begins. */

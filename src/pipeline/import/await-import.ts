@@ -9,7 +9,7 @@
 import type { Append, DecisionFacts } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isMoveStream, isSystemStream } from '../../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import type { InFlightState } from '../append/in-flight-state.ts';
 
 /** This stream exists once the wait has ended. */

@@ -5,7 +5,7 @@
  */
 import { defined } from '../../lib/assert.ts';
 import { TurnMemo } from '../../lib/collections/turn-memo.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { EventBatch } from '../event-pipeline.ts';
 
 /** The events of an append with ordinals from <= n < to. */

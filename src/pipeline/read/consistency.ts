@@ -13,7 +13,7 @@ import { unreachable } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { waitAtMost, withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import type { Contact } from '../contact.ts';
 import { outOfTouch } from '../contact.ts';
 import type { ReadConsistency } from '../event-pipeline.ts';

@@ -9,7 +9,7 @@ import { limits } from '../../domain/limits.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch } from '../contact.ts';

@@ -13,7 +13,7 @@ import { lookupsOf, typeLookupOf } from '../../domain/query/lookup.ts';
 import type { Lookup, TypeLookup } from '../../domain/query/lookup.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { REMOVING_TYPES } from '../../domain/removal/removal-notice.ts';
-import type { NeedsSystem, StoreReads } from '../../ports/store-reads.ts';
+import type { NeedsSystem, StoreReads } from '../../storage/ports/store-reads.ts';
 import type { AllRead, StreamRead } from '../event-pipeline.ts';
 import { awaitPositions, awaitRevisions } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';

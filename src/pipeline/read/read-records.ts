@@ -4,11 +4,11 @@
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { notServing, StoreError } from '../../domain/errors.ts';
 import { ancestorsOf } from '../../domain/store-identity.ts';
-import type { Backups } from '../../ports/backups.ts';
-import { recordSource } from '../../ports/record-source.ts';
-import type { LiveRecordSource } from '../../ports/record-source.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import { StoredRecord } from '../../record/record.ts';
+import type { Backups } from '../../storage/ports/backups.ts';
+import { recordSource } from '../../storage/ports/record-source.ts';
+import type { LiveRecordSource } from '../../storage/ports/record-source.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
+import { StoredRecord } from '../../storage/record/record.ts';
 import { readForks } from '../check-store-identity.ts';
 import { awaitConsistency } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';

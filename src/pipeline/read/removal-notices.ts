@@ -8,8 +8,8 @@ import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { NOTICE_TYPE, removedBy } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
-import { planRecord, StoredRecord, writeRecord } from '../../record/record.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { planRecord, StoredRecord, writeRecord } from '../../storage/record/record.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 
 type Chunk = readonly StoredAppend[];
 

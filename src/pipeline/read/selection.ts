@@ -7,8 +7,8 @@ import { TOMBSTONE_TYPE } from '../../domain/query/filter.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { unreachable } from '../../lib/assert.ts';
-import { matchesQuery } from '../../record/stored-append.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { matchesQuery } from '../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import { NoticeRecord } from './removal-notices.ts';
 
 export type Ranges = readonly number[];

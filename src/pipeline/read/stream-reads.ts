@@ -5,7 +5,7 @@
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import type { EventBatch, EventPipeline, ReadConsistency, StreamRead } from '../event-pipeline.ts';
-import { wireEvents } from '../../record/wire-events.ts';
+import { wireEvents } from '../../storage/record/wire-events.ts';
 
 /** Sees everything that was acknowledged. */
 export const LINEARIZABLE: ReadConsistency = { kind: 'linearizable' };

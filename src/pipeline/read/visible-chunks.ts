@@ -6,8 +6,8 @@
  * Invariants: the non-empty chunks depend only on the visible appends. Appends may wait long for
  * their chunk to fill, so they are read again if events were removed or erased meanwhile.
  */
-import type { ReadDirection, StoreReads } from '../../ports/store-reads.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { ReadDirection, StoreReads } from '../../storage/ports/store-reads.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { Visibility } from '../event-pipeline.ts';
 
 type Chunk = readonly StoredAppend[];

@@ -26,8 +26,8 @@ import {
   TAGS,
   TYPE,
 } from '../../lib/protobuf/event-fields.ts';
-import { readEvent, readFacts } from '../../record/read-event.ts';
-import { readUtf8 } from '../../record/utf8.ts';
+import { readEvent, readFacts } from '../../storage/record/read-event.ts';
+import { readUtf8 } from '../../storage/record/utf8.ts';
 import type { FieldWatch, Skipped, WatchedField } from './field-watch.ts';
 
 /** A search examines this many bytes between two chances to pause. */

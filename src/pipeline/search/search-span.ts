@@ -6,7 +6,7 @@
  */
 import { conditionOf } from '../../domain/query/search.ts';
 import type { Search } from '../../domain/query/search.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import type { AllRead, SubscriptionTarget, Visibility } from '../event-pipeline.ts';
 
 /** The positions with first <= position < end. */

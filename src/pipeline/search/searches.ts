@@ -12,7 +12,7 @@ import type { Search } from '../../domain/query/search.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import { Operations } from '../read/operation.ts';
 import { BatchFilter } from './batch-filter.ts';
 

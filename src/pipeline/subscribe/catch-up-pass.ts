@@ -6,7 +6,7 @@
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { lookupsOf, typeLookupOf } from '../../domain/query/lookup.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import type { SubscriptionTarget } from '../event-pipeline.ts';
 import { openAll } from '../read/read-plan.ts';
 import { scan, wholeScan } from '../read/scan.ts';

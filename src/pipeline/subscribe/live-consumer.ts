@@ -2,7 +2,7 @@
  * The interface between the live hub and its subscriptions.
  */
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { Ranges } from '../read/selection.ts';
 
 /**

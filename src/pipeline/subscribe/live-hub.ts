@@ -9,10 +9,10 @@
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { defined } from '../../lib/assert.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import { affectedBy, isPlaceholder } from '../../record/stored-append.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
-import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
+import { affectedBy, isPlaceholder } from '../../storage/record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import type { SubscriptionObserver } from '../../runtime/telemetry/subscription-observer.ts';
 import type { LiveConsumer, LiveRoute } from './live-consumer.ts';
 import { RouteTable } from './route-table.ts';
 import type { SubscriptionSettings } from './subscription-settings.ts';

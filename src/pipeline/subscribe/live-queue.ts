@@ -5,7 +5,7 @@
  * memory. The queue therefore counts the bytes of each group once.
  */
 import { assert, defined } from '../../lib/assert.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { BatchBuilder } from '../read/batch-builder.ts';
 import { NoticeRecord } from '../read/removal-notices.ts';
 import type { LiveEvents } from './live-consumer.ts';

@@ -1,7 +1,7 @@
 /**
  * How far one subscription has progressed. Pure bookkeeping.
  */
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { EventBatch, SubscriptionTarget } from '../event-pipeline.ts';
 
 export class SubscriptionProgress {

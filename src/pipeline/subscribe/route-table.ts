@@ -7,7 +7,7 @@
 import type { CompiledFilter, TextFilter } from '../../domain/query/compiled-filter.ts';
 import { TOMBSTONE_TYPE } from '../../domain/query/filter.ts';
 import { BoundedMemo } from '../../lib/collections/bounded-memo.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import { extendRanges, tombstonedStream } from '../read/selection.ts';
 import type { Ranges } from '../read/selection.ts';
 import type { LiveConsumer, LiveEvents, LiveRoute } from './live-consumer.ts';

@@ -11,9 +11,9 @@
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { assert, unreachable } from '../../lib/assert.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
-import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import type { SubscriptionObserver } from '../../runtime/telemetry/subscription-observer.ts';
 import type { EventBatch, SubscriptionMessage, SubscriptionTarget, Visibility } from '../event-pipeline.ts';
 import { BatchBuilder } from '../read/batch-builder.ts';
 import type { SharedBatches } from '../read/batch-builder.ts';

@@ -11,7 +11,7 @@ import type { ErasureOrigin, ErasureRequest, Unreached } from '../../domain/remo
 import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
-import type { StreamSummary } from '../../ports/store-reads.ts';
+import type { StreamSummary } from '../../storage/ports/store-reads.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
 import { LINEARIZABLE } from '../read/stream-reads.ts';
 import type { Eraser } from './erase-snapshots.ts';

@@ -16,7 +16,7 @@ import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM, mergeRanges } from 
 import { readDocument } from '../../domain/removal/metadata-document.ts';
 import { defined } from '../../lib/assert.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
-import type { StreamSummary } from '../../ports/store-reads.ts';
+import type { StreamSummary } from '../../storage/ports/store-reads.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
 import { eventFrom } from '../read/stream-reads.ts';
 import { eventsOfHandlers, namedLikeSnapshots } from './find-snapshots.ts';

@@ -11,7 +11,7 @@ import {
   SNAPSHOT_TYPE,
   snapshotStreamOf,
 } from '../../domain/removal/command-snapshot.ts';
-import type { StreamSummary } from '../../ports/store-reads.ts';
+import type { StreamSummary } from '../../storage/ports/store-reads.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
 import { eventsIn, streamBatches } from '../read/stream-reads.ts';
 

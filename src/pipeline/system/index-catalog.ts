@@ -7,8 +7,8 @@ import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../domain/errors.ts';
 import { INDEXES_EVENT_TYPE, INDEXES_STREAM, NO_CHOICES } from '../../domain/query/index-definition.ts';
 import type { IndexChoices, IndexList } from '../../domain/query/index-definition.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
 import type { EventPipeline } from '../event-pipeline.ts';
 
 type Pipeline = Pick<EventPipeline, 'append' | 'metadata'>;

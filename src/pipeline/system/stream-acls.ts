@@ -8,7 +8,7 @@ import { isStoreError } from '../../domain/errors.ts';
 import { readDocument } from '../../domain/removal/metadata-document.ts';
 import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
 import type { Visibility } from '../event-pipeline.ts';
 
 /** Memory for the cache, in bytes, roughly. */

@@ -10,12 +10,12 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { unlessAborted } from '../../lib/flow/deadline.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
-import { keepTrying } from '../../telemetry/keep-trying.ts';
-import type { BackgroundTask } from '../../telemetry/keep-trying.ts';
-import { silentLogger } from '../../telemetry/logger.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { StoreReads } from '../../storage/ports/store-reads.ts';
+import type { StoredAppend } from '../../storage/record/stored-append.ts';
+import { keepTrying } from '../../runtime/telemetry/keep-trying.ts';
+import type { BackgroundTask } from '../../runtime/telemetry/keep-trying.ts';
+import { silentLogger } from '../../runtime/telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 
 /** Pause after a failed read. Reads fail while a snapshot arrives. */
 const RETRY_MILLIS = 100;

@@ -6,9 +6,9 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../lib/clock.ts';
-import type { Store } from '../../ports/store.ts';
-import { keepRepeating } from '../../telemetry/keep-trying.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Store } from '../../storage/ports/store.ts';
+import { keepRepeating } from '../../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import type { EventPipeline } from '../event-pipeline.ts';
 
 export interface TimeEventParts {

@@ -19,13 +19,13 @@ import { CLOCKS_DISAGREE, doubtMicros, earliestMicros } from '../../lib/checked-
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../../pipeline/system/system-stream.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { ACCESS_STREAMS, encodeChange, streamOf } from '../access-events.ts';
 import type { AccessChange, AccessStream, StoredToken, StoredUser } from '../access-events.ts';
 import { hashOfToken, TOKEN_PREFIX } from '../authentication/authenticator.ts';
 import { isKurrentHash, kurrentHash } from '../authentication/kurrent-hash.ts';
 import type { Caller } from '../caller.ts';
-import { isView } from '../default-acl.ts';
+import { isView } from '../../domain/access/default-acl.ts';
 import { isBuiltIn } from '../directory.ts';
 import type { AccessDirectory } from '../directory.ts';
 import { checkView, readDefaultAcl } from './default-acl-document.ts';
@@ -37,8 +37,8 @@ import type { SeenVersion } from './seen-version.ts';
 import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
 import { declarerOf } from '../ownership-records.ts';
-import { ADMINISTRATOR } from '../role.ts';
-import type { StoredRole } from '../role.ts';
+import { ADMINISTRATOR } from '../../domain/access/role.ts';
+import type { StoredRole } from '../../domain/access/role.ts';
 
 export interface AccountParts {
   readonly pipeline: Pick<CallerPipeline, 'append'>;

@@ -6,8 +6,8 @@ import { limits } from '../../domain/limits.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateCount, validateText } from '../../domain/validate/validate-text.ts';
 import { isAction } from '../access-events.ts';
-import { ACTIONS, ALL_STREAMS, isClusterAction } from '../role.ts';
-import type { AccessAction, StoredGrant, StoredRole } from '../role.ts';
+import { ACTIONS, ALL_STREAMS, isClusterAction } from '../../domain/access/role.ts';
+import type { AccessAction, StoredGrant, StoredRole } from '../../domain/access/role.ts';
 
 /** A grant as requested, with actions that may not exist. */
 export interface GrantRequest {

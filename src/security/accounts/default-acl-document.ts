@@ -9,8 +9,8 @@ import { ACL_LISTS, ACL_MEMBERS, NO_LISTS, validateMetadataSize } from '../../do
 import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { invalidArgument, validateCount, validateStreamId, validateText } from '../../domain/validate/validate-text.ts';
 import { rawChildren } from '../../lib/text/raw-members.ts';
-import { DOLLAR_STREAMS, EVERYBODY, isView, SETTINGS, USER_STREAMS } from '../default-acl.ts';
-import type { DefaultAclChange } from '../default-acl.ts';
+import { DOLLAR_STREAMS, EVERYBODY, isView, SETTINGS, USER_STREAMS } from '../../domain/access/default-acl.ts';
+import type { DefaultAclChange } from '../../domain/access/default-acl.ts';
 
 type Members = Readonly<Record<string, unknown>>;
 

@@ -10,13 +10,13 @@ import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../../pipeline/system/system-stream.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import { keepTrying } from '../../telemetry/keep-trying.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import { keepTrying } from '../../runtime/telemetry/keep-trying.ts';
 import { encodeChange } from '../access-events.ts';
 import type { StoredUser } from '../access-events.ts';
 import type { AccessDirectory } from '../directory.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
-import { ADMINISTRATOR } from '../role.ts';
+import { ADMINISTRATOR } from '../../domain/access/role.ts';
 
 export interface FirstAdministratorParts {
   readonly pipeline: Pick<CallerPipeline, 'identity' | 'append'>;

@@ -9,13 +9,13 @@
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import { keepRepeating } from '../../telemetry/keep-trying.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import { keepRepeating } from '../../runtime/telemetry/keep-trying.ts';
 import type { AccessControl } from '../access-control.ts';
 import type { StoredUser } from '../access-events.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
 import type { AccessDirectory } from '../directory.ts';
-import { ADMINISTRATOR } from '../role.ts';
+import { ADMINISTRATOR } from '../../domain/access/role.ts';
 import { checkUserChange } from './accounts.ts';
 import { LOOK_MILLIS } from './admin-reset.ts';
 import { FIRST_ADMINISTRATOR as NAME } from './first-administrator.ts';

@@ -6,8 +6,8 @@
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { AccessChange, StoredUser } from '../access-events.ts';
 import type { AccessDirectory } from '../directory.ts';
-import { ADMINISTRATOR } from '../role.ts';
-import type { StoredRole } from '../role.ts';
+import { ADMINISTRATOR } from '../../domain/access/role.ts';
+import type { StoredRole } from '../../domain/access/role.ts';
 
 interface Everybody {
   readonly users: readonly StoredUser[];

@@ -4,7 +4,7 @@
  */
 import { defined } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
-import { keepTrying } from '../../telemetry/keep-trying.ts';
+import { keepTrying } from '../../runtime/telemetry/keep-trying.ts';
 import { encodeChange } from '../access-events.ts';
 import type { AccountParts } from './accounts.ts';
 

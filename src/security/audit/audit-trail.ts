@@ -21,8 +21,8 @@ import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
-import { FailureLog } from '../../telemetry/keep-trying.ts';
-import type { LogFields, Logger } from '../../telemetry/logger.ts';
+import { FailureLog } from '../../runtime/telemetry/keep-trying.ts';
+import type { LogFields, Logger } from '../../runtime/telemetry/logger.ts';
 
 /** Where the audit is kept besides the log. */
 export interface AuditStreamOptions {

@@ -4,7 +4,7 @@
  * (`audit-trail.ts`). Never contains secrets or the content of events.
  */
 import type { Clock } from '../../lib/clock.ts';
-import type { LogFields, Logger } from '../../telemetry/logger.ts';
+import type { LogFields, Logger } from '../../runtime/telemetry/logger.ts';
 import { TOKEN_PREFIX } from '../authentication/authenticator.ts';
 import type { AuditTrail } from './audit-trail.ts';
 import type { Caller } from '../caller.ts';

@@ -5,7 +5,7 @@
  * reported at once, and all others are counted. Memory is bounded.
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
-import type { LogFields } from '../../telemetry/logger.ts';
+import type { LogFields } from '../../runtime/telemetry/logger.ts';
 
 /**
  * What a client keeps repeating. Lookups return no payloads, and name the streams of a whole list.

@@ -6,7 +6,7 @@
  * cannot crowd out users.
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
-import type { LogFields } from '../../telemetry/logger.ts';
+import type { LogFields } from '../../runtime/telemetry/logger.ts';
 import type { Caller } from '../caller.ts';
 
 /** The most counters per second, separately for authenticated and unauthenticated callers. */

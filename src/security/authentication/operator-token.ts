@@ -6,8 +6,8 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { Clock } from '../../lib/clock.ts';
 import type { Caller, CallerCredentials } from '../caller.ts';
-import type { Rights } from '../decide.ts';
-import { BUILT_IN_ROLES } from '../role.ts';
+import type { Rights } from '../../domain/access/decide.ts';
+import { BUILT_IN_ROLES } from '../../domain/access/role.ts';
 
 /** No user can have this name. */
 const NAME = '$operator';

@@ -12,7 +12,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { networkOf } from '../../net/client-network.ts';
+import { networkOf } from '../../runtime/net/client-network.ts';
 import type { CallerCredentials } from '../caller.ts';
 import type { AccessDirectory } from '../directory.ts';
 import { FailedLogins } from './failed-logins.ts';

@@ -8,8 +8,8 @@
 import { isIP } from 'node:net';
 import type { BlockList } from 'node:net';
 import { defined } from '../../lib/assert.ts';
-import { familyOf, parseSubnet } from '../../net/destinations.ts';
-import type { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
+import { familyOf, parseSubnet } from '../../runtime/net/destinations.ts';
+import type { RepeatedWarnings } from '../../runtime/telemetry/repeated-warnings.ts';
 
 /** Some load balancers add the client's port. */
 const ENTRY = /^(?:([\d.]+):\d+|\[([\da-f.:]+)\](?::\d+)?|([\da-f.:]+))$/i;

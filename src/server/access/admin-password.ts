@@ -1,9 +1,9 @@
 /**
  * Reads the password of the first administrator.
  */
-import type { Settings } from '../../config/settings.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import { readSecretFile } from './secret-file.ts';
 
 type PodSettings = Pick<Settings, 'adminPasswordFile' | 'operatorTokenFile' | 'kubernetesPod' | 'kubernetesPodIp'>;

@@ -6,11 +6,11 @@
  * Invariant: this changes only what a follower presents, and never whom a port trusts.
  */
 import type { X509Certificate } from 'node:crypto';
-import type { TlsFiles } from '../../net/tls/tls-files.ts';
-import { allowsUsage } from '../../net/tls/tls-parameters.ts';
-import type { TlsMaterial, TlsSource } from '../../net/tls/tls-source.ts';
-import { TrustedAuthorities } from '../../net/tls/trusted-authorities.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { TlsFiles } from '../../runtime/net/tls/tls-files.ts';
+import { allowsUsage } from '../../runtime/net/tls/tls-parameters.ts';
+import type { TlsMaterial, TlsSource } from '../../runtime/net/tls/tls-source.ts';
+import { TrustedAuthorities } from '../../runtime/net/tls/trusted-authorities.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 
 const NO_CERTIFICATE =
   'this member cannot forward calls to the leader: neither --tls-certificate nor --peer-tls-certificate is a certificate with clientAuth from an authority in --tls-client-authority';

@@ -1,7 +1,7 @@
 /**
  * Converts the settings for JWTs into what the access control needs.
  */
-import type { Settings } from '../../config/settings.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
 import type { AccessControlOptions } from '../../security/access-control.ts';
 import { keySource } from '../../security/authentication/jwt/key-source.ts';
 

@@ -4,8 +4,8 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { REJOIN_FILE } from '../../cluster/self-repair.ts';
-import type { ReplicatedNode } from '../../ports/replicated-node.ts';
-import type { Settings } from '../../config/settings.ts';
+import type { ReplicatedNode } from '../../storage/ports/replicated-node.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
 import { notLeader } from '../../domain/errors.ts';
 import { readDocument } from '../../domain/removal/metadata-document.ts';
 import { subjectOf } from '../../domain/removal/stream-metadata.ts';
@@ -19,10 +19,10 @@ import type { AuditStreamOptions, StreamEntry } from '../../security/audit/audit
 import type { OperatorToken } from '../../security/authentication/operator-token.ts';
 import { PasswordHasher } from '../../security/authentication/password-hasher.ts';
 import { UserLimits } from '../../security/user-limits.ts';
-import { FailureLog, keepRepeating } from '../../telemetry/keep-trying.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
-import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
+import { FailureLog, keepRepeating } from '../../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import type { MetricsRegistry } from '../../runtime/telemetry/metrics/metrics-registry.ts';
+import { RepeatedWarnings } from '../../runtime/telemetry/repeated-warnings.ts';
 import { keptPasswordFile } from './admin-password.ts';
 import { jwtOptions } from './jwt-options.ts';
 import type { MemberAudit } from './member-audit.ts';

@@ -3,18 +3,18 @@
  * flag of the file.
  */
 import { X509Certificate } from 'node:crypto';
-import { hasPeerPort } from '../../config/advertised.ts';
-import type { Settings } from '../../config/settings.ts';
-import { allowsUsage } from '../../net/tls/tls-parameters.ts';
-import { TlsFileError, TlsFiles } from '../../net/tls/tls-files.ts';
-import type { TlsFilesOptions, TlsPaths } from '../../net/tls/tls-files.ts';
-import type { CertificateCheck, TlsPart } from '../../net/tls/tls-rotation.ts';
+import { hasPeerPort } from '../../runtime/config/advertised.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
+import { allowsUsage } from '../../runtime/net/tls/tls-parameters.ts';
+import { TlsFileError, TlsFiles } from '../../runtime/net/tls/tls-files.ts';
+import type { TlsFilesOptions, TlsPaths } from '../../runtime/net/tls/tls-files.ts';
+import type { CertificateCheck, TlsPart } from '../../runtime/net/tls/tls-rotation.ts';
 import { certificateProblem } from '../../cluster/peer/handshake/member-certificate.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import type { MetricsRegistry } from '../../runtime/telemetry/metrics/metrics-registry.ts';
 import { memberAddresses, peerHostIn } from '../member-addresses.ts';
 import { ForwardingTls } from './forwarding-tls.ts';
 

@@ -1,16 +1,16 @@
 /**
  * Sets up webhooks, if the settings allow any destination.
  */
-import type { Settings } from '../../config/settings.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
 import { readKeys } from '../../jobs/webhooks/secrets.ts';
 import { Webhooks } from '../../jobs/webhooks/webhooks.ts';
 import type { WebhooksOptions } from '../../jobs/webhooks/webhooks.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { parseDestination } from '../../net/destinations.ts';
-import type { ProxyEnvironment } from '../../net/proxy.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import { createWebhookMetrics } from '../../telemetry/metrics/consumer-group-metrics.ts';
-import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+import { parseDestination } from '../../runtime/net/destinations.ts';
+import type { ProxyEnvironment } from '../../runtime/net/proxy.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import { createWebhookMetrics } from '../../runtime/telemetry/metrics/consumer-group-metrics.ts';
+import type { MetricsRegistry } from '../../runtime/telemetry/metrics/metrics-registry.ts';
 import { openFilesMax, webhookDescriptors } from '../resources/descriptor-plan.ts';
 
 interface WebhookParts extends Pick<WebhooksOptions, 'access' | 'store'> {

@@ -3,13 +3,13 @@
  * another one: the file may have been replaced.
  */
 import { readFileSync } from 'node:fs';
-import type { Settings } from '../../config/settings.ts';
-import { EXIT } from '../../exit/exit-code.ts';
-import { CommandFailure } from '../../exit/failure.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
+import { EXIT } from '../../runtime/exit/exit-code.ts';
+import { CommandFailure } from '../../runtime/exit/failure.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { secretText } from '../../lib/text/secret-text.ts';
 import { OperatorToken } from '../../security/authentication/operator-token.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 
 const FLAG = '--operator-token-file';
 const CHARACTERS_MIN = 32;

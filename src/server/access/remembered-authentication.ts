@@ -3,13 +3,13 @@
  * starts again with authentication, because its calls and jobs are built without their guards.
  */
 import { notServing } from '../../domain/errors.ts';
-import type { Settings } from '../../config/settings.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
 import type { CallContext } from '../../grpc/calls/call-context.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { SystemStream } from '../../pipeline/system/system-stream.ts';
-import type { ReplicatedNode } from '../../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../storage/ports/replicated-node.ts';
 import { decodeChange } from '../../security/access-events.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 
 const UNKNOWN = notServing('this member cannot yet read whether its store needs authentication');
 const RESTARTING = notServing('the store needs authentication, and this member restarts to require it');

@@ -2,11 +2,11 @@
  * Reports the risks that a server takes with `--insecure`, in the log and as a metric, and that of
  * `--cql-accept-unsynced` in the log.
  */
-import { peerHostOf } from '../../config/advertised.ts';
-import { describeRisks, RISKS, risksOf, UNSYNCED } from '../../config/exposure.ts';
-import type { Settings } from '../../config/settings.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+import { peerHostOf } from '../../runtime/config/advertised.ts';
+import { describeRisks, RISKS, risksOf, UNSYNCED } from '../../runtime/config/exposure.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import type { MetricsRegistry } from '../../runtime/telemetry/metrics/metrics-registry.ts';
 
 /** Returns the risks, which the Cluster service reports too. */
 export function reportRisks(settings: Settings, registry: MetricsRegistry, logger: Logger): readonly string[] {

@@ -16,9 +16,9 @@ import { systemEvent } from '../../domain/system-events.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import { newestTime } from '../../pipeline/store-time.ts';
 import type { TimeEventParts } from '../../pipeline/system/time-events.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../storage/ports/store.ts';
 import { AUDIT_STREAM } from '../../security/audit/audit-trail.ts';
-import { keepRepeating } from '../../telemetry/keep-trying.ts';
+import { keepRepeating } from '../../runtime/telemetry/keep-trying.ts';
 
 /** The pause between two truncations is as long as the retention, within these limits. */
 const PAUSE_MILLIS_MIN = 10_000;

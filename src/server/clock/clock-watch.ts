@@ -6,9 +6,9 @@
  * lag, are they always equally old.
  */
 import { AHEAD_MICROS } from '../../lib/checked-clock.ts';
-import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
-import { keepRepeating, REMINDER_MILLIS } from '../../telemetry/keep-trying.ts';
-import type { BackgroundTask } from '../../telemetry/keep-trying.ts';
+import type { ClusterAdmin } from '../../storage/ports/cluster-admin.ts';
+import { keepRepeating, REMINDER_MILLIS } from '../../runtime/telemetry/keep-trying.ts';
+import type { BackgroundTask } from '../../runtime/telemetry/keep-trying.ts';
 
 const PAUSE_MILLIS = 5_000;
 

@@ -6,15 +6,15 @@
  * trusted. A note that is lost or unusable only brings back the wait of `event-clock.ts`.
  */
 import { crc32 } from 'node:zlib';
-import type { Settings } from '../../config/settings.ts';
+import type { Settings } from '../../runtime/config/settings.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import type { EventClock } from '../../pipeline/append/event-clock.ts';
-import type { ReplicatedNode } from '../../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../storage/ports/replicated-node.ts';
 import { textFile } from '../../storage/files/directory/text-file.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
-import { keepRepeating } from '../../telemetry/keep-trying.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import { keepRepeating } from '../../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { watchClock } from './clock-watch.ts';
 
 const FILE = 'clock';

@@ -17,10 +17,10 @@
  * - If the API server is unavailable, only the label is affected.
  */
 import { LOWEST_PRIORITY } from '../../cluster/leadership/successor.ts';
-import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
+import type { ClusterAdmin, ClusterStatus } from '../../storage/ports/cluster-admin.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { Logger } from '../../telemetry/logger.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { PodApiError } from './pod-api.ts';
 import type { Pod, PodApi, PodChange } from './pod-api.ts';
 

@@ -6,7 +6,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { secretText } from '../../lib/text/secret-text.ts';
-import { pemOf } from '../../net/tls/pem.ts';
+import { pemOf } from '../../runtime/net/tls/pem.ts';
 
 export interface Credentials {
   readonly namespace: string;

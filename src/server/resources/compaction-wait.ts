@@ -4,7 +4,7 @@
  */
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../../storage/ports/store.ts';
 
 /** RocksDB begins a compaction at 4 files, so a wait for fewer than this ends by itself. */
 export const LEVEL_0_FILES_MAX = 5;

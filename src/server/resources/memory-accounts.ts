@@ -5,12 +5,12 @@
 import { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { GiB, MiB } from '../../lib/sizes.ts';
-import { formatSize } from '../../config/size.ts';
+import { formatSize } from '../../runtime/config/size.ts';
 import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
-import type { Store } from '../../ports/store.ts';
-import type { Logger } from '../../telemetry/logger.ts';
-import { createMemoryMetrics } from '../../telemetry/metrics/memory-metrics.ts';
-import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+import type { Store } from '../../storage/ports/store.ts';
+import type { Logger } from '../../runtime/telemetry/logger.ts';
+import { createMemoryMetrics } from '../../runtime/telemetry/metrics/memory-metrics.ts';
+import type { MetricsRegistry } from '../../runtime/telemetry/metrics/metrics-registry.ts';
 import { WRITE_BUFFERS } from './memory-plan.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 

@@ -5,7 +5,7 @@
  * each one up; if a kind has exactly as many entries as the records name, there are no others.
  */
 import type { KeyValueEntry, KeyValueReader } from '../key-value/key-value.ts';
-import { RemovedRange } from '../../record/removed-records.ts';
+import { RemovedRange } from '../record/removed-records.ts';
 import {
   FORMER_INDEXES,
   keyAfter,

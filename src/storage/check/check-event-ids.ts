@@ -9,8 +9,8 @@
  */
 import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
-import { hashId, hashIdBytes } from '../../record/event-id-hash.ts';
-import type { EventIdHash } from '../../record/event-id-hash.ts';
+import { hashId, hashIdBytes } from '../record/event-id-hash.ts';
+import type { EventIdHash } from '../record/event-id-hash.ts';
 import { checkedBucket, ENTRY_BYTES } from '../state/event-id-index/id-bucket.ts';
 import { runEvents } from '../state/event-id-index/index-shape.ts';
 import type { IndexProgress, IndexShape } from '../state/event-id-index/index-shape.ts';
@@ -21,9 +21,9 @@ import { itemWith } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
 import { readU32 } from '../../lib/big-endian.ts';
 import { eventIdBucketKey, retentionKey } from '../state/keys.ts';
-import { StoredRecord } from '../../record/record.ts';
-import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import { StoredRecord } from '../record/record.ts';
+import { RecordStub, RemovedRange } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
 import type { ProblemList } from './problem-list.ts';
 
 const BUCKETS_AT_ONCE = 256;

@@ -8,8 +8,8 @@
  */
 import { Buffer } from 'node:buffer';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
-import { corruption } from '../../record/corruption.ts';
-import { hashNumbers } from '../../record/event-id-hash.ts';
+import { corruption } from '../record/corruption.ts';
+import { hashNumbers } from '../record/event-id-hash.ts';
 import { ForgottenPositions } from '../reclaim/forgotten-positions.ts';
 import { noteReclaimed, noteLostContent } from '../reclaim/index-removal.ts';
 import type { Positions } from '../reclaim/index-removal.ts';

@@ -3,7 +3,7 @@
  * all entries that should point to them.
  */
 import { StoreError } from '../../domain/errors.ts';
-import { corruption } from '../../record/corruption.ts';
+import { corruption } from '../record/corruption.ts';
 import { erasuresIn } from '../state/erasures.ts';
 import { retentionsIn } from '../state/retentions.ts';
 import { currentItems } from '../state/state-view.ts';
@@ -20,10 +20,10 @@ import {
   textTagKey,
   typeKey,
 } from '../state/keys.ts';
-import { INLINE_PAGE_BYTES, PAGE_BYTES } from '../../record/page.ts';
-import { StoredRecord, verifyRecord } from '../../record/record.ts';
-import { recordsIn, RecordStub, RemovedRange } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import { INLINE_PAGE_BYTES, PAGE_BYTES } from '../record/page.ts';
+import { StoredRecord, verifyRecord } from '../record/record.ts';
+import { recordsIn, RecordStub, RemovedRange } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
 import { decodeHead, encodeLocation, encodePendingErasure } from '../state/values.ts';
 import type { EventIdCheck } from './check-event-ids.ts';
 import { ExpectedEntries } from './expected-entries.ts';

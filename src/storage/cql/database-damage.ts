@@ -3,7 +3,7 @@
  * RocksDB engine, and its advice is for a data directory.
  */
 import { isStoreError, StoreError } from '../../domain/errors.ts';
-import { findingOf } from '../../record/corruption.ts';
+import { findingOf } from '../record/corruption.ts';
 
 const ADVICE =
   'repair the keyspace with the tools of the database; if the error remains, run "graveyar backup restore" into a new keyspace';

@@ -2,7 +2,7 @@
  * How far all indexes in the database are written. The leader says it after each group, and the
  * other nodes show events up to there.
  */
-import type { StoreTail } from '../../ports/store.ts';
+import type { StoreTail } from '../ports/store.ts';
 import { decodeApplied, encodeApplied } from '../state/values.ts';
 import type { RowLocation, StateTable } from './state-table.ts';
 

@@ -7,9 +7,9 @@
 import { lookupsOfItem } from '../../domain/query/lookup.ts';
 import { namesTerms } from '../../domain/query/query.ts';
 import type { Query, QueryItem } from '../../domain/query/query.ts';
-import { fitsIntoLoad } from '../../ports/store-reads.ts';
-import type { ReadDirection } from '../../ports/store-reads.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { fitsIntoLoad } from '../ports/store-reads.ts';
+import type { ReadDirection } from '../ports/store-reads.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 import { loadIndexed, readIndexed } from './read-indexed.ts';
 import type { IndexedRead } from './read-indexed.ts';
 

@@ -7,7 +7,7 @@
  */
 import type { IndexDefinition } from '../../domain/query/index-definition.ts';
 import { decodeObject } from '../../lib/text/raw-members.ts';
-import { corruption } from '../../record/corruption.ts';
+import { corruption } from '../record/corruption.ts';
 
 /** The facts from which the numbers of a run's blocks follow. */
 export interface RunSize {

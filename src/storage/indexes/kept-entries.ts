@@ -2,7 +2,7 @@
  * The entries of events that have lost only some fields. An entry does not say which field it is
  * of. So an erasure removes all entries of such an event, and puts these in their place.
  */
-import type { StoredRecord } from '../../record/record.ts';
+import type { StoredRecord } from '../record/record.ts';
 import { Entries } from './entries.ts';
 import { hasherOf } from './value-hashes.ts';
 import type { Hasher } from './value-hashes.ts';

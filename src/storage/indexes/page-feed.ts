@@ -3,9 +3,9 @@
  * reading them back would cost more than indexing them. An index that lags reads the engine.
  */
 import { MiB } from '../../lib/sizes.ts';
-import type { Page } from '../../record/page.ts';
-import { RemovedRange } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import type { Page } from '../record/page.ts';
+import { RemovedRange } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
 import type { ValueIndex } from './value-index.ts';
 import { pageKey, positionOfKey } from '../state/keys.ts';
 import { bytesOf } from '../state/load/load-records.ts';

@@ -6,13 +6,13 @@
  * tell a reader where a hidden event has the value.
  */
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
-import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
-import type { ReadDirection } from '../../ports/store-reads.ts';
-import { recordsOfPage } from '../../record/page.ts';
-import { positionsAt } from '../../record/record.ts';
-import type { StoredRecord } from '../../record/record.ts';
-import { recordsIn } from '../../record/removed-records.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../ports/store-reads.ts';
+import type { ReadDirection } from '../ports/store-reads.ts';
+import { recordsOfPage } from '../record/page.ts';
+import { positionsAt } from '../record/record.ts';
+import type { StoredRecord } from '../record/record.ts';
+import { recordsIn } from '../record/removed-records.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 import { pageKey } from '../state/keys.ts';
 import { bytesOf } from '../state/load/load-records.ts';
 import type { RecordLoader } from '../state/load/load-records.ts';

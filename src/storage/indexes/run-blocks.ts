@@ -3,7 +3,7 @@
  * entries. A block of a higher level has the first entry of each of its children. Only the last
  * block of a level may be short, so the numbers of all blocks follow from the number of entries.
  */
-import { corruption } from '../../record/corruption.ts';
+import { corruption } from '../record/corruption.ts';
 import { Entries } from './entries.ts';
 import type { IndexReader, IndexStore, Run, RunSize } from './index-store.ts';
 import { ANY_VALUE } from './value-hashes.ts';

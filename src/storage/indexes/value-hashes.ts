@@ -11,8 +11,8 @@ import type { ScalarVisitor } from '../../domain/query/json-paths.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { readVarint, varintEnd } from '../../lib/varint.ts';
 import { DATA, EVENT_ID_LENGTH, METADATA } from '../../lib/protobuf/event-fields.ts';
-import { RECORD_HEADER_BYTES } from '../../record/record.ts';
-import type { StoredRecord } from '../../record/record.ts';
+import { RECORD_HEADER_BYTES } from '../record/record.ts';
+import type { StoredRecord } from '../record/record.ts';
 
 /** No value has this hash. Every lookup finds the events that have it. */
 export const ANY_VALUE = 0;

@@ -7,8 +7,8 @@
 import type { IndexDefinition } from '../../domain/query/index-definition.ts';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { Page } from '../../record/page.ts';
-import { StoredRecord } from '../../record/record.ts';
+import type { Page } from '../record/page.ts';
+import { StoredRecord } from '../record/record.ts';
 import { Entries } from './entries.ts';
 import type { Run } from './index-store.ts';
 import { hitAt } from './run-search.ts';

@@ -7,7 +7,7 @@
  */
 import { oncePerTurn } from '../../lib/clock.ts';
 import { Fifo } from '../../lib/collections/fifo.ts';
-import { isDamage } from '../../record/corruption.ts';
+import { isDamage } from '../record/corruption.ts';
 import type { KeyRange } from '../state/keys.ts';
 import type { KeyValueEntry, KeyValueReader, ScanOptions } from './key-value.ts';
 

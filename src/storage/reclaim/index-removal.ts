@@ -4,10 +4,10 @@
  * values.
  */
 import { ERASED, ERASED_FIELDS } from '../../lib/protobuf/event-fields.ts';
-import { endOf } from '../../ports/record-source.ts';
-import { StoredRecord } from '../../record/record.ts';
-import { recordsIn } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import { endOf } from '../ports/record-source.ts';
+import { StoredRecord } from '../record/record.ts';
+import { recordsIn } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
 import type { KeptEntries } from '../indexes/kept-entries.ts';
 import { pagesFrom } from '../indexes/page-feed.ts';
 import type { ReadPage } from '../indexes/page-feed.ts';

@@ -11,9 +11,9 @@ import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { metaKeys, pageKey, positionOfKey } from '../state/keys.ts';
 import { itemsAt } from '../state/state-view.ts';
 import type { FetchedPage } from '../state/state-view.ts';
-import type { StoredRecord } from '../../record/record.ts';
-import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import type { StoredRecord } from '../record/record.ts';
+import { RecordStub, RemovedRange } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
 import { noteReclaimed } from './index-removal.ts';
 import {

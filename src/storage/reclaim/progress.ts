@@ -3,7 +3,7 @@
  * "Keys".
  */
 import { readU64, writeU64 } from '../../lib/big-endian.ts';
-import { corruption } from '../../record/corruption.ts';
+import { corruption } from '../record/corruption.ts';
 
 export interface ReclaimProgress {
   /** A full pass continues with the page at this position, or the first after it. */

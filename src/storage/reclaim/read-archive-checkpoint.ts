@@ -3,7 +3,7 @@
  */
 import { ARCHIVE_STREAM, decodeArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
-import type { Store } from '../../ports/store.ts';
+import type { Store } from '../ports/store.ts';
 
 /** The newest event of the archive's stream. */
 export interface StoredCheckpoint {

@@ -7,8 +7,8 @@ import { idsKeptFrom, liesBefore } from '../../domain/removal/kept-ids.ts';
 import { visibleFrom } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
 import { isInherited } from '../state/inherited.ts';
-import { StoredRecord } from '../../record/record.ts';
-import type { RecordStub } from '../../record/removed-records.ts';
+import { StoredRecord } from '../record/record.ts';
+import type { RecordStub } from '../record/removed-records.ts';
 
 /** The state of a record's stream. */
 export interface StreamState {

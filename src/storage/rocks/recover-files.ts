@@ -12,7 +12,7 @@
  */
 import { readdir, readFile } from 'node:fs/promises';
 import { StoreError } from '../../domain/errors.ts';
-import { corruption } from '../../record/corruption.ts';
+import { corruption } from '../record/corruption.ts';
 import { nodeFileSystem as files } from '../files/node-file-system.ts';
 import type { RocksOptions } from './binding.ts';
 import { readRecords } from './log-records.ts';

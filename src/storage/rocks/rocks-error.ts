@@ -9,7 +9,7 @@
  */
 import { existsSync } from 'node:fs';
 import { StoreError } from '../../domain/errors.ts';
-import { corruption } from '../../record/corruption.ts';
+import { corruption } from '../record/corruption.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
 /**

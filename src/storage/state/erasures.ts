@@ -18,10 +18,10 @@ import { addLosses } from '../../domain/removal/erased-fields.ts';
 import type { Losses } from '../../domain/removal/erased-fields.ts';
 import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { Erasure } from '../../domain/removal/erasure.ts';
-import { hashText } from '../../record/event-id-hash.ts';
+import { hashText } from '../record/event-id-hash.ts';
 import type { KeyValue, KeyValueEntry, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
 import { erasureKey, keyAfter, kindRange, metaKeys, positionOfKey, readTextKey } from './keys.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 import { decodePendingErasure, decodePosition, encodePendingErasure, encodePosition } from './values.ts';
 import { ErasedRevisions } from './erased-revisions.ts';
 

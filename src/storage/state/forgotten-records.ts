@@ -8,8 +8,8 @@ import { idsKeptFrom, liesBefore, mayForget } from '../../domain/removal/kept-id
 import { KEEP_ALL } from '../../domain/removal/retention.ts';
 import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import type { StreamHead } from '../../domain/append.ts';
-import { RemovedRange } from '../../record/removed-records.ts';
-import type { StreamItem } from '../../record/removed-records.ts';
+import { RemovedRange } from '../record/removed-records.ts';
+import type { StreamItem } from '../record/removed-records.ts';
 import { readStreamIndexKey, streamIndexKey } from './keys.ts';
 import type { Retentions } from './retentions.ts';
 import { itemWith, readHeads } from './state-view.ts';

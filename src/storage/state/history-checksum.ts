@@ -10,8 +10,8 @@
  * Invariant: all samples start from the same position.
  */
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
-import { checksumOfFixedFrom } from '../../record/checksum.ts';
-import { GROUP_HEADER_BYTES } from '../../record/group.ts';
+import { checksumOfFixedFrom } from '../record/checksum.ts';
+import { GROUP_HEADER_BYTES } from '../record/group.ts';
 
 /** The checksum of the groups applied from position `from` up to, not including, position `end`. */
 export interface HistorySum {

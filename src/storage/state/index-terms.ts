@@ -3,9 +3,9 @@
  * as the hashes that their keys need: a page can have 320,000, and a string for each costs more
  * than the rest of its key.
  */
-import { hashText, hashUtf8 } from '../../record/event-id-hash.ts';
-import { StoredRecord } from '../../record/record.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { hashText, hashUtf8 } from '../record/event-id-hash.ts';
+import { StoredRecord } from '../record/record.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 import { hashedTagKey } from './keys.ts';
 
 /** Among this many tags, a map finds the repetitions. For more, sorting takes less memory. */

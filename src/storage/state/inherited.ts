@@ -5,8 +5,8 @@
  * Invariant: all inherited events precede the store's own, because no client can write them now.
  */
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
-import { StoredRecord } from '../../record/record.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { StoredRecord } from '../record/record.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 import { listStreams } from './read/list-streams.ts';
 import { readStreamBackwards, readStreamForwards } from './read/read-stream.ts';
 import { itemWith } from './state-view.ts';

@@ -7,8 +7,8 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { readU64, writeU32, writeU64 } from '../../lib/big-endian.ts';
-import { hashText } from '../../record/event-id-hash.ts';
-import { asBuffer } from '../../record/utf8.ts';
+import { hashText } from '../record/event-id-hash.ts';
+import { asBuffer } from '../record/utf8.ts';
 
 /**
  * The first byte of a key. 0 and 0xff stay unused, so that every kind has a neighbour below and

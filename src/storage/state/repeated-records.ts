@@ -6,13 +6,13 @@
 import { addLoss } from '../../domain/removal/erased-fields.ts';
 import type { Loss } from '../../domain/removal/erased-fields.ts';
 import { assert } from '../../lib/assert.ts';
-import { eraseEvents } from '../../record/erase-events.ts';
-import { joinGroup } from '../../record/group.ts';
-import type { ItemGroup } from '../../record/group.ts';
-import { StoredRecord } from '../../record/record.ts';
-import { RemovedRange } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { eraseEvents } from '../record/erase-events.ts';
+import { joinGroup } from '../record/group.ts';
+import type { ItemGroup } from '../record/group.ts';
+import { StoredRecord } from '../record/record.ts';
+import { RemovedRange } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 import { readRecords } from './read/read-records.ts';
 import type { StateView } from './state-view.ts';
 

@@ -10,7 +10,7 @@ import type { Retention } from '../../domain/removal/retention.ts';
 import { METADATA_EVENT_TYPE, SYSTEM_PREFIX, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import { kindRange, prefixEnd, retentionKey } from './keys.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 
 /** Streams cached in memory; about 300 bytes each. */
 const HELD_MAX = 65_536;

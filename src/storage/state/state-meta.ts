@@ -5,8 +5,8 @@
 import { StoreError } from '../../domain/errors.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { readU32, writeU32 } from '../../lib/big-endian.ts';
-import { corruption } from '../../record/corruption.ts';
-import type { StoredRecord } from '../../record/record.ts';
+import { corruption } from '../record/corruption.ts';
+import type { StoredRecord } from '../record/record.ts';
 import type { KeyValue, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
 import { erasuresIn } from './erasures.ts';
 import { Garbage } from './garbage.ts';

@@ -19,12 +19,12 @@ import type {
   StreamLoad,
   StreamPart,
   StreamSummary,
-} from '../../ports/store-reads.ts';
-import type { CacheCounts } from '../../ports/store.ts';
+} from '../ports/store-reads.ts';
+import type { CacheCounts } from '../ports/store.ts';
 import type { EventReads } from './read/event-reads.ts';
 import type { EventState } from './event-state.ts';
-import type { PageItem } from '../../record/removed-records.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import type { PageItem } from '../record/removed-records.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 
 /** A state that can be read. See `EventState` for the contracts. */
 export interface ReadableState {

@@ -9,13 +9,13 @@
  */
 import type { StreamHead } from '../../domain/append.ts';
 import type { VisibleFrom } from '../../domain/removal/retention.ts';
-import { corruption, isDamage } from '../../record/corruption.ts';
+import { corruption, isDamage } from '../record/corruption.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import { largeRecordKey, pageKey, positionOfKey, streamHeadKey } from './keys.ts';
-import { itemsOfPage } from '../../record/page.ts';
-import { decodeItem, RemovedRange } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { itemsOfPage } from '../record/page.ts';
+import { decodeItem, RemovedRange } from '../record/removed-records.ts';
+import type { PageItem } from '../record/removed-records.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 import { decodeHead } from './values.ts';
 
 /** How the tag index names tags. */

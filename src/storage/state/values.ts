@@ -7,8 +7,8 @@ import type { StreamHead } from '../../domain/append.ts';
 import { decodeErasure, encodeErasure } from '../../domain/removal/erasure.ts';
 import type { Erasure, RevisionRange } from '../../domain/removal/erasure.ts';
 import { readU32, readU64, writeU32, writeU64 } from '../../lib/big-endian.ts';
-import { checksum } from '../../record/checksum.ts';
-import { corruption } from '../../record/corruption.ts';
+import { checksum } from '../record/checksum.ts';
+import { corruption } from '../record/corruption.ts';
 
 /** The location of a stream's record. */
 export interface RecordLocation {

@@ -5,14 +5,14 @@
  */
 import type { StreamHead } from '../../domain/append.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
-import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
+import type { EncodedGroup, ItemGroup } from '../record/group.ts';
 import type { WriteBatch } from '../key-value/key-value.ts';
 import { IndexTerms } from './index-terms.ts';
 import { largeRecordKey, pageKey, streamHeadKey, streamIndexKey, typeKey } from './keys.ts';
-import { INLINE_PAGE_BYTES, pagesOf } from '../../record/page.ts';
-import type { Page } from '../../record/page.ts';
-import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
-import type { StoredAppend } from '../../record/stored-append.ts';
+import { INLINE_PAGE_BYTES, pagesOf } from '../record/page.ts';
+import type { Page } from '../record/page.ts';
+import { RecordStub, RemovedRange } from '../record/removed-records.ts';
+import type { StoredAppend } from '../record/stored-append.ts';
 import { journalOfPages } from './stream-runs/journal-of-pages.ts';
 import { encodeHead, encodeLocation } from './values.ts';
 

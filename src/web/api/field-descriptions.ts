@@ -14,7 +14,7 @@ import { TOKEN_MAX_MILLIS } from '../../grpc/native/access-methods.ts';
 import { FILTER_BYTES, SELECTED_IDS_MAX } from '../../grpc/native/consumer-groups/parked-messages.ts';
 import { STORE_ID_BYTES_MAX } from '../../grpc/native/store-identity.ts';
 import { NAME, TOKEN_ID } from '../../security/accounts/accounts.ts';
-import { ACTIONS } from '../../security/role.ts';
+import { ACTIONS } from '../../domain/access/role.ts';
 import { fieldComments } from '../../wire/gen/field-comments.ts';
 import type { JsonSchema } from '../json/field-forms.ts';
 

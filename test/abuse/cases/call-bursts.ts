@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { defined } from '../../../src/lib/assert.ts';
-import { parseHostPort } from '../../../src/net/host-port.ts';
+import { parseHostPort } from '../../../src/runtime/net/host-port.ts';
 import { callHeaders, END_HEADERS, FRAME, frame, PREFACE } from '../../support/grpc/http2-frames.ts';
 import { pause } from '../../support/within.ts';
 import { memoryCase, repeat } from '../memory-case.ts';

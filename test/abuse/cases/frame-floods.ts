@@ -4,7 +4,7 @@
  */
 import { connect } from 'node:net';
 import { defined } from '../../../src/lib/assert.ts';
-import { parseHostPort } from '../../../src/net/host-port.ts';
+import { parseHostPort } from '../../../src/runtime/net/host-port.ts';
 import {
   callHeaders,
   END_HEADERS,

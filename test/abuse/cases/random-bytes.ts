@@ -4,7 +4,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { connect } from 'node:net';
 import { defined } from '../../../src/lib/assert.ts';
-import { parseHostPort } from '../../../src/net/host-port.ts';
+import { parseHostPort } from '../../../src/runtime/net/host-port.ts';
 import type { AbuseCase } from '../abuse-case.ts';
 import { startHonestClient } from '../honest-client.ts';
 import { startVictim } from '../victim-server.ts';

@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { defined } from '../../../src/lib/assert.ts';
-import { parseHostPort } from '../../../src/net/host-port.ts';
+import { parseHostPort } from '../../../src/runtime/net/host-port.ts';
 import { eventually } from '../../support/eventually.ts';
 import { APPEND_REQUEST } from '../../support/grpc/append-message.ts';
 import { framed } from '../../support/grpc/framed.ts';

@@ -10,7 +10,7 @@ import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
 import { INLINE_BYTES_MAX } from '../../../src/storage/cql/log/group-rows.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import type { CassandraNode } from '../../support/cql/cassandra-node.ts';
 import { openPatientStore } from '../../support/cql/cql-subjects.ts';
 import { appendOfStep } from '../../support/store/life-steps.ts';

@@ -5,7 +5,7 @@
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
 import { createGrpcServer } from '../../../src/grpc/grpc-server.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 
 let position = 0;
 const pipeline = {

@@ -9,7 +9,7 @@ import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.
 import { createGrpcServer } from '../../../src/grpc/grpc-server.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'graveyar-bench-'));
 process.on('exit', () => {

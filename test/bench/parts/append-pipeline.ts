@@ -15,7 +15,7 @@ import { validateStreamAppend } from '../../../src/domain/validate/validate-appe
 import { AppendPipeline } from '../../../src/pipeline/append/append-pipeline.ts';
 import { nth } from '../../support/nth.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { forMillis, repeat } from '../measure.ts';
 
 const SECONDS = Number(process.argv[2] ?? 3);

@@ -10,9 +10,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { DecidedAppend } from '../../../src/domain/append.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import { decodeGroup, encodeGroup } from '../../../src/record/group.ts';
+import { decodeGroup, encodeGroup } from '../../../src/storage/record/group.ts';
 import { openState } from '../../../src/storage/rocks/open-state.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 
 const STREAMS = 10_000;
 const DATA = Buffer.alloc(200, '{"some":"json"}');

@@ -2,7 +2,7 @@
  * Three servers over a ring of Cassandra nodes, as the store of a chaos run.
  */
 import { GraveyarClient, WrongExpectedVersionError } from '../../../src/client/index.ts';
-import { EXIT } from '../../../src/exit/exit-code.ts';
+import { EXIT } from '../../../src/runtime/exit/exit-code.ts';
 import type { CassandraRing } from '../../support/cql/cassandra-ring.ts';
 import { eventually } from '../../support/eventually.ts';
 import type { Member } from '../member.ts';

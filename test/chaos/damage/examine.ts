@@ -4,7 +4,7 @@
  * Invariant: a member counts as `served` only if it has answered correctly, and `graveyar check`
  * finds nothing in its directory. So no damage stays behind, to be met during a later fault.
  */
-import { EXIT } from '../../../src/exit/exit-code.ts';
+import { EXIT } from '../../../src/runtime/exit/exit-code.ts';
 import { eventually } from '../../support/eventually.ts';
 import { runGraveyar } from '../../support/processes/server-process.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';

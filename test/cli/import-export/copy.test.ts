@@ -1,9 +1,9 @@
 // `graveyar copy` between data directories, with real servers before and after.
 import { cp, rm, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { openDirectorySource } from '../../../src/transfer/copy/directory-source.ts';
-import { openDirectoryTarget } from '../../../src/transfer/copy/directory-target.ts';
-import { forkDirectory } from '../../../src/transfer/fork/fork-directory.ts';
+import { openDirectorySource } from '../../../src/tools/copy/directory-source.ts';
+import { openDirectoryTarget } from '../../../src/tools/copy/directory-target.ts';
+import { forkDirectory } from '../../../src/tools/fork/fork-directory.ts';
 import { live, seenBy, withServer } from '../../support/client/lived-store.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { runGraveyar } from '../../support/processes/server-process.ts';

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import type { StreamMetadata } from '../../../src/client/index.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { ASKED_MAX } from '../../../src/import-export/expired-events.ts';
+import { ASKED_MAX } from '../../../src/tools/import-export/expired-events.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';

@@ -1,7 +1,7 @@
 // `graveyar import --from` goes on where it was, and only between the stores with which it began.
 import { ServerCredentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
-import { MoveRecord } from '../../../src/import-export/from-store/move-record.ts';
+import { MoveRecord } from '../../../src/tools/import-export/from-store/move-record.ts';
 import { importInto } from '../../support/client/import-into.ts';
 import { eventId } from '../../support/events.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';

@@ -1,6 +1,6 @@
 // `graveyar import --from`: what arrives, and what the report says about it.
 import { describe, expect, it } from 'vitest';
-import { fitName } from '../../../src/import-export/from-store/fit-event.ts';
+import { fitName } from '../../../src/tools/import-export/from-store/fit-event.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { eventId } from '../../support/events.ts';

@@ -1,6 +1,6 @@
 // `graveyar import --verify` compares a file with the store.
 import { describe, expect, it, vi } from 'vitest';
-import { IDS_PER_PROBE } from '../../../src/import-export/probes.ts';
+import { IDS_PER_PROBE } from '../../../src/tools/import-export/probes.ts';
 import { importInto } from '../../support/client/import-into.ts';
 import { eventId } from '../../support/events.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';

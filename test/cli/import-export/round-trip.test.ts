@@ -8,7 +8,7 @@ import * as fc from 'fast-check';
 import { afterAll, expect, it } from 'vitest';
 import type { GraveyarClient, StreamMetadata } from '../../../src/client/index.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
-import { writeStreamName } from '../../../src/grpc/kurrent/values/stream-name.ts';
+import { writeStreamName } from '../../../src/wire/kurrent/stream-name.ts';
 import { parseWithDigits, stringifyWithDigits } from '../../../src/lib/text/exact-json.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';

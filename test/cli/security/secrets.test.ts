@@ -1,6 +1,6 @@
 // No command takes a secret as an argument, where `ps` would show it, or repeats one in an error.
 import { expect, it } from 'vitest';
-import { SETTING_KEYS, settingOf } from '../../../src/config/settings.ts';
+import { SETTING_KEYS, settingOf } from '../../../src/runtime/config/settings.ts';
 import { runGraveyar } from '../../support/processes/server-process.ts';
 
 it('no secret setting has a flag', () => {

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
-import { RELOAD_MILLIS } from '../../../src/net/tls/tls-files.ts';
+import { RELOAD_MILLIS } from '../../../src/runtime/net/tls/tls-files.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startCluster } from '../../support/processes/cluster-processes.ts';
 import type { ClusterNode, ClusterProcesses } from '../../support/processes/cluster-processes.ts';

@@ -6,7 +6,7 @@ import { eventId, EventIdConflictError } from '../../../src/client/index.ts';
 import type { GraveyarClient, NewEvent, TransactionOptions } from '../../../src/client/index.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { openCqlStore } from '../../../src/storage/cql/server/open-cql-store.ts';
 import type { StreamsClient } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 import { account, moved } from '../../support/client/accounts.ts';

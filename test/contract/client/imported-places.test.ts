@@ -1,7 +1,7 @@
 // Imported events keep their revisions and source positions.
 import { randomUUID } from 'node:crypto';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { MoveRecord } from '../../../src/import-export/from-store/move-record.ts';
+import { MoveRecord } from '../../../src/tools/import-export/from-store/move-record.ts';
 import type { AppendResult, GraveyarClient, RecordedEvent, TransactionPart } from '../../../src/client/index.ts';
 import { isNotice } from '../../../src/domain/removal/removal-notice.ts';
 import { eventually } from '../../support/eventually.ts';

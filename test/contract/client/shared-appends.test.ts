@@ -11,7 +11,7 @@ import {
 import type { ClientOptions } from '../../../src/client/index.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
-import { noCallObserver } from '../../../src/telemetry/call-observer.ts';
+import { noCallObserver } from '../../../src/runtime/telemetry/call-observer.ts';
 import { EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import type { AppendEventResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -9,7 +9,7 @@ import { LOAD_SILENCE_MILLIS, UNSHARED_MILLIS } from '../../../src/client/read/s
 import { StoreError } from '../../../src/domain/errors.ts';
 import { UNSENT_BYTES_MAX } from '../../../src/grpc/native/load-call.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
-import { noCallObserver } from '../../../src/telemetry/call-observer.ts';
+import { noCallObserver } from '../../../src/runtime/telemetry/call-observer.ts';
 import { EventStoreService, ReadStreamRequest } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import type { LoadRequest, LoadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -1,7 +1,7 @@
 // The life of a call as a plain gRPC client sees it: deadlines, cancelling, slow readers.
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { noCallObserver } from '../../../src/telemetry/call-observer.ts';
+import { noCallObserver } from '../../../src/runtime/telemetry/call-observer.ts';
 import { APPEND_REQUEST } from '../../support/grpc/append-message.ts';
 import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';

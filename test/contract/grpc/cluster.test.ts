@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { runProgram } from '../../../src/cli/program.ts';
-import type { ClusterAdmin, ClusterStatus, MemberStatus } from '../../../src/ports/cluster-admin.ts';
+import type { ClusterAdmin, ClusterStatus, MemberStatus } from '../../../src/storage/ports/cluster-admin.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 import {
   AddLearnerRequest,

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { GraveyarError } from '../../../src/client/index.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { noCallObserver } from '../../../src/telemetry/call-observer.ts';
+import { noCallObserver } from '../../../src/runtime/telemetry/call-observer.ts';
 import { APPEND_REQUEST } from '../../support/grpc/append-message.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';

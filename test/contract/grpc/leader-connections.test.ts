@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { LeaderConnections } from '../../../src/grpc/calls/leader-connections.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import { scriptedPipeline } from '../../support/pipeline/scripted-pipeline.ts';
 

@@ -7,7 +7,7 @@ import { StoreError } from '../../../src/domain/errors.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
 import type { AppendSessionRequest } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { noCallObserver } from '../../../src/telemetry/call-observer.ts';
+import { noCallObserver } from '../../../src/runtime/telemetry/call-observer.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';

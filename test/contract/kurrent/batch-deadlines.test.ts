@@ -9,7 +9,7 @@ import type {
   BatchAppendReq_Options,
   BatchAppendResp,
 } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';

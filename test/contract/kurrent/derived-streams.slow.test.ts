@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { streamSettings } from '../../support/kurrent/node-groups.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import type { ClientHttp2Session, SecureClientSessionOptions } from 'node:http2';
 import { expect, it, onTestFinished } from 'vitest';
-import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../src/runtime/certificates/issue-certificate.ts';
 import { EXPIRED_CALLS_MILLIS } from '../../../src/grpc/grpc-js/client-certificates.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

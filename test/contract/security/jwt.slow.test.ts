@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { JWTPayload } from 'jose';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { PermissionDeniedError, UnauthenticatedError } from '../../../src/client/index.ts';
-import { loadSettings } from '../../../src/config/load-settings.ts';
+import { loadSettings } from '../../../src/runtime/config/load-settings.ts';
 import { jwtOptions } from '../../../src/server/access/jwt-options.ts';
 import { SKEW_SECONDS } from '../../../src/security/authentication/jwt/jwt-verifier.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError } from '../../../src/client/index.ts';
 import type { AccessClient } from '../../../src/client/index.ts';
-import { settingOf } from '../../../src/config/settings.ts';
+import { settingOf } from '../../../src/runtime/config/settings.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { encodeChange, streamOf } from '../../../src/security/access-events.ts';
 import type { AccessChange } from '../../../src/security/access-events.ts';
-import { BUILT_IN_ROLES } from '../../../src/security/role.ts';
+import { BUILT_IN_ROLES } from '../../../src/domain/access/role.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 
 const { signal } = new AbortController();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Client, credentials, Metadata, status as Code } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ClusterAdmin } from '../../../src/ports/cluster-admin.ts';
+import type { ClusterAdmin } from '../../../src/storage/ports/cluster-admin.ts';
 import type { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import { METHOD_RULES } from '../../../src/grpc/access/method-rules.ts';
 import {

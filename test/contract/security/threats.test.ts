@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { UnsecuredJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient, PermissionDeniedError, UnauthenticatedError } from '../../../src/client/index.ts';
-import { loadSettings, printSettings } from '../../../src/config/load-settings.ts';
+import { loadSettings, printSettings } from '../../../src/runtime/config/load-settings.ts';
 import { PasswordHasher } from '../../../src/security/authentication/password-hasher.ts';
 import type { PasswordHash } from '../../../src/security/authentication/password-hasher.ts';
 import { ManualClock } from '../../support/manual-clock.ts';

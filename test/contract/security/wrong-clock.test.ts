@@ -4,7 +4,7 @@ import { limits } from '../../../src/domain/limits.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { CheckedClock } from '../../../src/lib/checked-clock.ts';
 import { SIGN_IN_MILLIS, SIGN_INS_MAX } from '../../../src/security/accounts/sign-in.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 

@@ -4,7 +4,7 @@ import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { AppendPipeline } from '../../../src/pipeline/append/append-pipeline.ts';
 import { append } from '../../support/events.ts';
 import { MemoryDisk } from '../../support/disk/memory-disk.ts';

@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import type { DecisionNeed } from '../../../src/domain/append.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';
 import type { Query } from '../../../src/domain/query/query.ts';
-import type { ReadDirection } from '../../../src/ports/store-reads.ts';
+import type { ReadDirection } from '../../../src/storage/ports/store-reads.ts';
 import { eventId, proposed } from '../../support/events.ts';
 import { collect } from '../../support/store/store-subject.ts';
 import type { StoreSubject, WantedAppend } from '../../support/store/store-subject.ts';

@@ -5,8 +5,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ProposedEvent } from '../../../src/domain/event.ts';
 import { defined } from '../../../src/lib/assert.ts';
-import type { ReadDirection } from '../../../src/ports/store-reads.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { ReadDirection } from '../../../src/storage/ports/store-reads.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { eventId, proposed } from '../../support/events.ts';
 import { runs } from '../../support/runs.ts';
 import { storeReads } from './store-reads.contract.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { defaultMemory } from '../../../src/grpc/calls/limits/server-memory.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
-import { optionalTls } from '../../../src/net/tls/optional-tls.ts';
+import { optionalTls } from '../../../src/runtime/net/tls/optional-tls.ts';
 import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { fixedTls } from '../../support/net/fixed-tls.ts';

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { readText } from '../../../src/build/checkout.ts';
-import type { Report } from '../../../src/verify/verifier.ts';
+import type { Report } from '../../../src/tools/verify/verifier.ts';
 import { codeBlocks } from '../../docs/markdown.ts';
 import type { UserShell } from '../../tooling/charts/user-shell.ts';
 import type { TestCluster } from '../test-cluster.ts';

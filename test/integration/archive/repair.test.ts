@@ -3,9 +3,9 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { LIST_MILLIS } from '../../../src/jobs/archive/archive-maintenance.ts';
-import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
-import { openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
-import { verifyArchive } from '../../../src/transfer/backup/maintenance/verify-archive.ts';
+import { appendRecords } from '../../../src/backup/append-records.ts';
+import { openOrCreateArchive } from '../../../src/backup/open-archive.ts';
+import { verifyArchive } from '../../../src/backup/maintenance/verify-archive.ts';
 import { ArchivedCluster } from '../../support/backup/archived-cluster.ts';
 import { eventually } from '../../support/eventually.ts';
 

@@ -5,7 +5,7 @@ import { ArchiveWatch } from '../../../src/jobs/archive/archive-watch.ts';
 import { FencedCheckpoint } from '../../../src/jobs/fenced-checkpoint.ts';
 import { jsonEvent } from '../../../src/jobs/job-events.ts';
 import { STILL_MILLIS } from '../../../src/lib/flow/forecast.ts';
-import { silentLogger as logger } from '../../../src/telemetry/logger.ts';
+import { silentLogger as logger } from '../../../src/runtime/telemetry/logger.ts';
 import { SIGNAL, startTimedCluster } from '../../support/cluster/timed-cluster.ts';
 
 it('has a time left while it advances', async () => {

@@ -7,9 +7,9 @@ import { text } from 'node:stream/consumers';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { azureAccount } from '../../../src/transfer/backup/targets/azure-account.ts';
-import { openTarget, parseTarget } from '../../../src/transfer/backup/targets/open-target.ts';
-import type { AzureLocation } from '../../../src/transfer/backup/targets/target.ts';
+import { azureAccount } from '../../../src/backup/targets/azure-account.ts';
+import { openTarget, parseTarget } from '../../../src/backup/targets/open-target.ts';
+import type { AzureLocation } from '../../../src/backup/targets/target.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { testTls } from '../../support/test-certificate.ts';
 

@@ -2,10 +2,10 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
-import type { FileAnswer } from '../../../src/transfer/backup/targets/file-process-main.ts';
+import type { FileAnswer } from '../../../src/backup/targets/file-process-main.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const MAIN = new URL('../../../src/transfer/backup/targets/file-process-main.ts', import.meta.url);
+const MAIN = new URL('../../../src/backup/targets/file-process-main.ts', import.meta.url);
 
 it.each([
   ['EINVAL', undefined],

@@ -4,16 +4,16 @@
  */
 import { afterAll, afterEach, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
-import type { Archive } from '../../../src/transfer/backup/archive.ts';
-import { openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
-import { readArchive } from '../../../src/transfer/backup/read-archive.ts';
-import { openTarget } from '../../../src/transfer/backup/targets/open-target.ts';
-import type { BackupTarget, TargetOptions } from '../../../src/transfer/backup/targets/target.ts';
-import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase-content.ts';
-import { mergeFiles } from '../../../src/transfer/backup/maintenance/merge-files.ts';
-import { pruneArchive } from '../../../src/transfer/backup/maintenance/prune-archive.ts';
-import { verifyArchive } from '../../../src/transfer/backup/maintenance/verify-archive.ts';
+import { appendRecords } from '../../../src/backup/append-records.ts';
+import type { Archive } from '../../../src/backup/archive.ts';
+import { openOrCreateArchive } from '../../../src/backup/open-archive.ts';
+import { readArchive } from '../../../src/backup/read-archive.ts';
+import { openTarget } from '../../../src/backup/targets/open-target.ts';
+import type { BackupTarget, TargetOptions } from '../../../src/backup/targets/target.ts';
+import { carryOutErasures } from '../../../src/backup/maintenance/erase-content.ts';
+import { mergeFiles } from '../../../src/backup/maintenance/merge-files.ts';
+import { pruneArchive } from '../../../src/backup/maintenance/prune-archive.ts';
+import { verifyArchive } from '../../../src/backup/maintenance/verify-archive.ts';
 import { exported, newFolder, rowsIn } from '../../cli/import-export/parquet/exports.ts';
 import { dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../support/backup/histories.ts';
 import { TARGET_FAULTS, startFaultProxy } from '../../support/backup/fault-proxy.ts';

@@ -1,8 +1,8 @@
 // An archive on a real S3 server.
 import { PutBucketVersioningCommand, CreateBucketCommand, PutObjectCommand } from '@aws-sdk/client-s3';
 import { expect, it } from 'vitest';
-import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
-import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase-content.ts';
+import { appendRecords } from '../../../src/backup/append-records.ts';
+import { carryOutErasures } from '../../../src/backup/maintenance/erase-content.ts';
 import { dataIn, storedIn } from '../../support/backup/histories.ts';
 import { S3_ENVIRONMENT, startS3 } from '../../support/backup/s3-server.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';

@@ -1,8 +1,8 @@
 // What directory targets do differently on Windows.
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { parseTarget } from '../../../src/transfer/backup/targets/open-target.ts';
-import { syncDirectory } from '../../../src/transfer/backup/targets/sync-directory.ts';
+import { parseTarget } from '../../../src/backup/targets/open-target.ts';
+import { syncDirectory } from '../../../src/backup/targets/sync-directory.ts';
 
 it.each(['C:\\backups', 'c:/backups', 'C:backups', '\\\\?\\C:\\backups'])('%s is a directory only there', (path) => {
   expect(parseTarget(path, 'win32')).toEqual({ kind: 'directory', path });

@@ -1,7 +1,7 @@
 // Members that move, restart after their removal, or are removed while others are down.
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Beginning } from '../../../src/cluster/member-options.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { MemoryCluster, untilNotRefused } from '../../support/cluster/memory-cluster.ts';
 import type { Member } from '../../support/cluster/memory-cluster.ts';

@@ -2,18 +2,18 @@
 // a database that loses or changes what it is given.
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { copyStore } from '../../../src/transfer/copy/copy-store.ts';
-import type { CopyOptions, CopyReport } from '../../../src/transfer/copy/copy-store.ts';
-import { openCqlSource } from '../../../src/transfer/copy/cql-source.ts';
-import { openCqlTarget } from '../../../src/transfer/copy/cql-target.ts';
-import type { CopySource } from '../../../src/transfer/copy/ports.ts';
-import { forksOf, storedView } from '../../../src/transfer/copy/stored-items.ts';
+import { copyStore } from '../../../src/tools/copy/copy-store.ts';
+import type { CopyOptions, CopyReport } from '../../../src/tools/copy/copy-store.ts';
+import { openCqlSource } from '../../../src/tools/copy/cql-source.ts';
+import { openCqlTarget } from '../../../src/tools/copy/cql-target.ts';
+import type { CopySource } from '../../../src/tools/copy/ports.ts';
+import { forksOf, storedView } from '../../../src/tools/copy/stored-items.ts';
 import type { CqlStore } from '../../../src/storage/cql/server/cql-store.ts';
 import { openCqlStore } from '../../../src/storage/cql/server/open-cql-store.ts';
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
 import type { Ask } from '../../../src/storage/cql/until-answered.ts';
 import { itemWith } from '../../../src/storage/state/state-view.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { proposed } from '../../support/events.ts';

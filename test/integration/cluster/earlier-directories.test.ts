@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { NO_SECRETS } from '../../../src/cluster/membership/cluster-secrets.ts';
 import { encodeSnapshotFacts } from '../../../src/cluster/membership/configuration.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
 import { Decider } from '../../support/store/decided.ts';
 import { proposed } from '../../support/events.ts';

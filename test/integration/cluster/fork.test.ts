@@ -1,11 +1,11 @@
 // A copied data directory becomes an independent cluster, and never contacts the original one.
 import { cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { forkCopies } from '../../../src/transfer/fork/fork-copies.ts';
-import { forkDirectory, summariseDirectory } from '../../../src/transfer/fork/fork-directory.ts';
-import { reportDirectory } from '../../../src/transfer/fork/report-directory.ts';
+import { forkCopies } from '../../../src/tools/fork/fork-copies.ts';
+import { forkDirectory, summariseDirectory } from '../../../src/tools/fork/fork-directory.ts';
+import { reportDirectory } from '../../../src/tools/fork/report-directory.ts';
 import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
-import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../../src/storage/ports/replicated-node.ts';
 import type { Peer } from '../../../src/cluster/transport.ts';
 import { AppendPipeline } from '../../../src/pipeline/append/append-pipeline.ts';
 import { readForks } from '../../../src/pipeline/check-store-identity.ts';
@@ -14,7 +14,7 @@ import { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.t
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
 import { readIdentity } from '../../../src/storage/files/directory/identity-file.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import { decodeItemGroup, encodeGroup } from '../../../src/record/group.ts';
+import { decodeItemGroup, encodeGroup } from '../../../src/storage/record/group.ts';
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';

@@ -1,7 +1,7 @@
 // The right to decide appends, on a leader that is about to be replaced.
 import { afterEach, expect, it } from 'vitest';
 import { NO_DATA } from '../../../src/raft/messages.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 import { Decider } from '../../support/store/decided.ts';
 

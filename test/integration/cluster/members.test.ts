@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { TERM_JUMP_MAX } from '../../../src/cluster/checks/message-check.ts';
 import { MessageType, newMessage } from '../../../src/raft/messages.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { ANY, append, at, eventId, eventIds, part, proposed } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 import { SyncGate } from '../../support/disk/sync-gate.ts';

@@ -2,8 +2,8 @@
 import { afterEach, assert, describe, expect, it } from 'vitest';
 import { isStoreError } from '../../../src/domain/errors.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
-import type { LogFields } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
+import type { LogFields } from '../../../src/runtime/telemetry/logger.ts';
 import { eventIds } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 import { SyncGate } from '../../support/disk/sync-gate.ts';

@@ -4,7 +4,7 @@ import { statusText } from '../../../src/cli/cluster/status-text.ts';
 import { stateOf } from '../../../src/client/cluster-state.ts';
 import { metadataStreamOf } from '../../../src/domain/removal/stream-metadata.ts';
 import { stateMessage } from '../../../src/grpc/native/cluster-state.ts';
-import type { ErasureStatus } from '../../../src/ports/cluster-admin.ts';
+import type { ErasureStatus } from '../../../src/storage/ports/cluster-admin.ts';
 import { SIGNAL, startTimedCluster } from '../../support/cluster/timed-cluster.ts';
 import { ANY, proposed, transaction } from '../../support/events.ts';
 

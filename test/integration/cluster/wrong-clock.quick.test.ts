@@ -5,7 +5,7 @@ import { stateOf } from '../../../src/client/cluster-state.ts';
 import { decodeAttestation, encodeAttestation } from '../../../src/cluster/rollback-detection/attestation.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../src/domain/removal/stream-metadata.ts';
 import { stateMessage } from '../../../src/grpc/native/cluster-state.ts';
-import type { InvitationToken } from '../../../src/ports/cluster-admin.ts';
+import type { InvitationToken } from '../../../src/storage/ports/cluster-admin.ts';
 import { SIGNAL, startTimedCluster } from '../../support/cluster/timed-cluster.ts';
 import type { TimedMember } from '../../support/cluster/timed-cluster.ts';
 import { ANY, part, proposed, transaction } from '../../support/events.ts';

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
 import type { CqlStoreOptions } from '../../../src/storage/cql/server/open-cql-store.ts';
-import { openCqlTarget } from '../../../src/transfer/copy/cql-target.ts';
+import { openCqlTarget } from '../../../src/tools/copy/cql-target.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { RemovingNode } from '../../support/cql/removing-nodes.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { FEATURE_LEVEL, FEATURE_LEVEL_MIN } from '../../../src/domain/feature-level.ts';
 import { LEFT } from '../../../src/storage/cql/server/election.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { RemovingNode } from '../../support/cql/removing-nodes.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { defined } from '../../../src/lib/assert.ts';
-import { parseHostPort } from '../../../src/net/host-port.ts';
+import { parseHostPort } from '../../../src/runtime/net/host-port.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import { callHeaders, END_HEADERS, FRAME, frame, PREFACE } from '../../support/grpc/http2-frames.ts';
 

@@ -2,7 +2,7 @@
 import { Server } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { reportMissingHooks } from '../../../src/grpc/grpc-js/missing-hooks.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 
 async function reported(): Promise<unknown[]> {
   const hooks: unknown[] = [];

@@ -7,7 +7,7 @@ import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../../../src/pipeline/append/append-options.ts';
 import type { AppendOptions } from '../../../src/pipeline/append/append-options.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { eventId } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 import { framed } from '../../support/grpc/framed.ts';

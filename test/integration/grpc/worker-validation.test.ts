@@ -1,6 +1,6 @@
 // Workers validate canonical appends, so that the main thread does not have to.
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { CanonicalEvent } from '../../../src/record/canonical-event.ts';
+import { CanonicalEvent } from '../../../src/storage/record/canonical-event.ts';
 import { isChecked } from '../../../src/grpc/native/append/canonical/checked-messages.ts';
 import { planWorkers } from '../../../src/server/worker-plan.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';

@@ -6,13 +6,13 @@ import type { ClientHttp2Session, SecureClientSessionOptions } from 'node:http2'
 import type { TLSSocket } from 'node:tls';
 import { BroadcastChannel } from 'node:worker_threads';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../src/runtime/certificates/issue-certificate.ts';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import type { ServerMemory } from '../../../src/grpc/calls/limits/server-memory.ts';
 import { PING_MILLIS, UNANSWERED_PINGS_MAX } from '../../../src/grpc/workers/worker-thread.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
-import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
+import type { TlsMaterial } from '../../../src/runtime/net/tls/tls-source.ts';
 import { planWorkers } from '../../../src/server/worker-plan.ts';
 import { eventually } from '../../support/eventually.ts';
 import { framed } from '../../support/grpc/framed.ts';

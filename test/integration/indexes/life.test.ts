@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { NO_CHOICES } from '../../../src/domain/query/index-definition.ts';
 import type { AllRead } from '../../../src/pipeline/event-pipeline.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { checkState } from '../../../src/storage/check/check-state.ts';
 import { RUN_SHAPE } from '../../../src/storage/indexes/index-builder.ts';
 import type { KeyValue } from '../../../src/storage/key-value/key-value.ts';
@@ -10,7 +10,7 @@ import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { Entries } from '../../../src/storage/indexes/entries.ts';
 import { DOCUMENT_BYTES_MAX, hashValue, VALUES_MAX } from '../../../src/storage/indexes/value-hashes.ts';
 import { INDEX_BLOCKS, indexBlockKey } from '../../../src/storage/state/keys.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { ANY, eventId, proposed, transaction } from '../../support/events.ts';
 import { filesWith } from '../../support/files-with.ts';

@@ -1,16 +1,16 @@
 // The take-over of users, default ACLs and persistent subscriptions, from a source in memory.
 import { describe, expect, it, vi } from 'vitest';
-import { MoveRecord } from '../../../src/import-export/from-store/move-record.ts';
-import type { TakeOverContext } from '../../../src/import-export/from-store/take-over/context.ts';
-import { takeOverSubscriptions } from '../../../src/import-export/from-store/take-over/subscriptions.ts';
-import { aclNamesOf, takeOverUsers } from '../../../src/import-export/from-store/take-over/users.ts';
+import { MoveRecord } from '../../../src/tools/import-export/from-store/move-record.ts';
+import type { TakeOverContext } from '../../../src/tools/import-export/from-store/take-over/context.ts';
+import { takeOverSubscriptions } from '../../../src/tools/import-export/from-store/take-over/subscriptions.ts';
+import { aclNamesOf, takeOverUsers } from '../../../src/tools/import-export/from-store/take-over/users.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
-import type { SourceEvent } from '../../../src/import-export/source/source-store.ts';
+import type { SourceEvent } from '../../../src/tools/import-export/source/source-store.ts';
 import { SubscriptionInfo } from '../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import { Findings } from '../../../src/import-export/from-store/findings.ts';
-import { EMPTY_CHECKPOINT } from '../../../src/import-export/from-store/move-checkpoint.ts';
-import { AccessPlan } from '../../../src/import-export/from-store/rights/access-plan.ts';
-import { grantProjections } from '../../../src/import-export/from-store/rights/projection-roles.ts';
+import { Findings } from '../../../src/tools/import-export/from-store/findings.ts';
+import { EMPTY_CHECKPOINT } from '../../../src/tools/import-export/from-store/move-checkpoint.ts';
+import { AccessPlan } from '../../../src/tools/import-export/from-store/rights/access-plan.ts';
+import { grantProjections } from '../../../src/tools/import-export/from-store/rights/projection-roles.ts';
 import { kurrentPassword } from '../../support/security/kurrent-password.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 

@@ -1,7 +1,7 @@
 // Repeated take-overs, old sources and unusual inputs, through the command.
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
-import { MoveRecord } from '../../../src/import-export/from-store/move-record.ts';
+import { MoveRecord } from '../../../src/tools/import-export/from-store/move-record.ts';
 import { startMemoryServer } from '../../../src/testing/memory-server.ts';
 import { checkpointsUntil } from '../../support/kurrent/checkpoints-until.ts';
 import { inAll, readerOf } from '../../support/kurrent/moved-store.ts';

@@ -1,6 +1,6 @@
 // `graveyar import --from` into a store with authentication, and what a repeat leaves alone.
 import { expect, it } from 'vitest';
-import { EXIT } from '../../../src/exit/exit-code.ts';
+import { EXIT } from '../../../src/runtime/exit/exit-code.ts';
 import { SourceServer } from '../../support/kurrent/source-server.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { kurrentPassword } from '../../support/security/kurrent-password.ts';

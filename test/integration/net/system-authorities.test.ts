@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setDefaultCACertificates } from 'node:tls';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
+import type { TlsMaterial } from '../../../src/runtime/net/tls/tls-source.ts';
 import { keySource } from '../../../src/security/authentication/jwt/key-source.ts';
 import { Connection } from '../../../src/wire/connection.ts';
 import { peerCertificates } from '../../support/cluster/peer-certificates.ts';

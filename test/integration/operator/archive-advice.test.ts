@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 import { observePod } from '../../../operator/observe/observe-stateful-set.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { errorMessage } from '../../../src/lib/error-message.ts';
-import { readKeyFile } from '../../../src/transfer/backup/format/encryption.ts';
-import { openArchive, openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
-import { s3Requests } from '../../../src/transfer/backup/targets/s3-requests.ts';
+import { readKeyFile } from '../../../src/backup/format/encryption.ts';
+import { openArchive, openOrCreateArchive } from '../../../src/backup/open-archive.ts';
+import { s3Requests } from '../../../src/backup/targets/s3-requests.ts';
 import { memoryTarget } from '../../support/backup/memory-target.ts';
 import { clusterWith } from '../../support/operator/cluster-specs.ts';
 

@@ -6,7 +6,7 @@ import type { AccessRule } from '../../../operator/api/users/grants.ts';
 import { USER_NAME_MAX } from '../../../operator/api/users/user-definition.ts';
 import { splitGrants } from '../../../operator/declared/allowed-grants.ts';
 import type { GraveyarClient, GraveyarError } from '../../../src/client/index.ts';
-import { ACTIONS } from '../../../src/security/role.ts';
+import { ACTIONS } from '../../../src/domain/access/role.ts';
 import { MINIMAL_CQL } from '../../support/operator/cluster-specs.ts';
 import { newAuthority, UsersScene } from './users-scene.ts';
 import { ADMIN } from '../../support/security/secured-service.ts';

@@ -1,12 +1,12 @@
 // Projections of a KurrentDB go on here. The source is a list of events in KurrentDB's formats.
 import { expect, it, onTestFinished } from 'vitest';
-import type { TakeOverContext } from '../../../src/import-export/from-store/take-over/context.ts';
-import { takeOverProjections } from '../../../src/import-export/from-store/take-over/projections.ts';
+import type { TakeOverContext } from '../../../src/tools/import-export/from-store/take-over/context.ts';
+import { takeOverProjections } from '../../../src/tools/import-export/from-store/take-over/projections.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import type { SourceEvent, StreamRange } from '../../../src/import-export/source/source-store.ts';
+import type { SourceEvent, StreamRange } from '../../../src/tools/import-export/source/source-store.ts';
 import { startMemoryServer } from '../../../src/testing/memory-server.ts';
-import { Findings } from '../../../src/import-export/from-store/findings.ts';
+import { Findings } from '../../../src/tools/import-export/from-store/findings.ts';
 import { moving } from '../../support/kurrent/moving.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import { add, collected, collecting, texts } from '../../support/projections/scripts.ts';

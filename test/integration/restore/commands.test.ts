@@ -11,7 +11,7 @@ import type { StoreIdentity } from '../../../src/client/index.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { formatEventTime } from '../../../src/lib/text/event-time.ts';
 import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
-import type { RestoreReport } from '../../../src/transfer/restore/restore-store.ts';
+import type { RestoreReport } from '../../../src/tools/restore/restore-store.ts';
 import { live, seenBy, withServer } from '../../support/client/lived-store.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { nth } from '../../support/nth.ts';

@@ -5,7 +5,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { notServing } from '../../../src/domain/errors.ts';
 import { followResets, LOOK_MILLIS, RESET_FILE } from '../../../src/security/accounts/admin-reset.ts';
 import type { ResetParts } from '../../../src/security/accounts/admin-reset.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { runCli } from '../../support/run-cli.ts';

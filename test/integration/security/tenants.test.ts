@@ -5,7 +5,7 @@ import { Client, credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { ACL_MEMBERS } from '../../../src/domain/removal/metadata-document.ts';
-import { ACTIONS, isClusterAction } from '../../../src/security/role.ts';
+import { ACTIONS, isClusterAction } from '../../../src/domain/access/role.ts';
 import { LocalServer } from '../../support/cluster/local-servers.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { runs, seedsFor } from '../../support/runs.ts';

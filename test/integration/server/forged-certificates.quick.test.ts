@@ -1,10 +1,10 @@
 // Who accepts which certificate: each port from a caller, and each caller from a server.
 import { connect } from 'node:http2';
 import { expect, it } from 'vitest';
-import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
-import type { Issued, Subject } from '../../../src/certificates/issue-certificate.ts';
+import { createAuthority, issueCertificate } from '../../../src/runtime/certificates/issue-certificate.ts';
+import type { Issued, Subject } from '../../../src/runtime/certificates/issue-certificate.ts';
 import { GraveyarClient, UnavailableError } from '../../../src/client/index.ts';
-import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
+import type { TlsMaterial } from '../../../src/runtime/net/tls/tls-source.ts';
 import { messageOf, startMember } from '../../support/cluster/peer-transports.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';

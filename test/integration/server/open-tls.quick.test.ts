@@ -2,11 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { loadSettings } from '../../../src/config/load-settings.ts';
+import { loadSettings } from '../../../src/runtime/config/load-settings.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { openServerTls } from '../../../src/server/access/open-tls.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
 import { peerCertificates } from '../../support/cluster/peer-certificates.ts';
 import { clusterCertificates } from '../../support/processes/cluster-certificates.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

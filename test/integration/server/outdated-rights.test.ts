@@ -1,15 +1,15 @@
 // A member never judges by users that it knows may be outdated.
 import { expect, it, onTestFinished } from 'vitest';
-import { loadSettings } from '../../../src/config/load-settings.ts';
+import { loadSettings } from '../../../src/runtime/config/load-settings.ts';
 import { systemClock as clock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { corruption } from '../../../src/record/corruption.ts';
+import { corruption } from '../../../src/storage/record/corruption.ts';
 import { MemberAudit } from '../../../src/server/access/member-audit.ts';
 import { openAccess } from '../../../src/server/access/open-access.ts';
 import { LeaderContact } from '../../../src/server/leader-contact.ts';
 import { Readiness } from '../../../src/server/readiness.ts';
-import { silentLogger as logger } from '../../../src/telemetry/logger.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
+import { silentLogger as logger } from '../../../src/runtime/telemetry/logger.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 import type { Member } from '../../support/cluster/memory-cluster.ts';
 import { eventually } from '../../support/eventually.ts';

@@ -8,7 +8,7 @@ import { openTls } from '../../../src/client/connection/open-tls.ts';
 import { systemClock as clock } from '../../../src/lib/clock.ts';
 import { readAdminPassword } from '../../../src/server/access/admin-password.ts';
 import { openOperatorToken } from '../../../src/server/access/operator-token-file.ts';
-import { silentLogger as logger } from '../../../src/telemetry/logger.ts';
+import { silentLogger as logger } from '../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { savedForms } from '../../support/saved-forms.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

@@ -10,10 +10,10 @@ import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.
 import { openReadOnly } from '../../../src/cluster/read-only/open-read-only.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../../src/storage/ports/replicated-node.ts';
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
-import { reportDirectory } from '../../../src/transfer/fork/report-directory.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
+import { reportDirectory } from '../../../src/tools/fork/report-directory.ts';
 import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';
 import { fillBlocks, hashesOf, leaveTwoLogs, logsIn, LOSSES, SMALL_FILES } from '../../support/disk/two-logs.ts';
 import { nth } from '../../support/nth.ts';

@@ -280,7 +280,7 @@ describe('damaged segment log', () => {
     const file = `${directory}/0000000001.segment`;
     const bytes = fs.readFileSync(file);
     bytes.writeUInt32LE(2, 8);
-    const { checksum } = await import('../../../src/record/checksum.ts');
+    const { checksum } = await import('../../../src/storage/record/checksum.ts');
     bytes.writeUInt32LE(checksum(bytes.subarray(0, 32)), 32);
     fs.writeFileSync(file, bytes);
     await expect(openLog()).rejects.toMatchObject({

@@ -8,7 +8,7 @@ import path from 'node:path';
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { checksum } from '../../../src/record/checksum.ts';
+import { checksum } from '../../../src/storage/record/checksum.ts';
 import type { DataDirectoryOptions } from '../../../src/storage/files/directory/data-directory.ts';
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
 import type { FileLock } from '../../../src/storage/files/directory/file-lock.ts';

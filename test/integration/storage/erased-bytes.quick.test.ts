@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
-import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../../src/storage/ports/replicated-node.ts';
 import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
 import type { RevisionRange } from '../../../src/domain/removal/erasure.ts';
 import { delay, systemClock } from '../../../src/lib/clock.ts';

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { freeBuffer } from '../../../src/lib/free-buffer.ts';
 import { KiB, MiB } from '../../../src/lib/sizes.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { RocksKeyValue } from '../../../src/storage/rocks/rocks-key-value.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';

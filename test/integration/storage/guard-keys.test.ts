@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { checkState } from '../../../src/storage/check/check-state.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import type { KeyValue } from '../../../src/storage/key-value/key-value.ts';
 import { kindRange, largeRecordKey } from '../../../src/storage/state/keys.ts';
 import { GUARDED_BYTES_MIN } from '../../../src/storage/rocks/guard-keys.ts';

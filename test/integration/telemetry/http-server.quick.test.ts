@@ -7,10 +7,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { connect as connectSecurely } from 'node:tls';
 import { afterEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { optionalTls } from '../../../src/net/tls/optional-tls.ts';
-import { createHttpServer } from '../../../src/telemetry/http-server.ts';
-import type { HttpServer, HttpServerOptions } from '../../../src/telemetry/http-server.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { optionalTls } from '../../../src/runtime/net/tls/optional-tls.ts';
+import { createHttpServer } from '../../../src/runtime/telemetry/http-server.ts';
+import type { HttpServer, HttpServerOptions } from '../../../src/runtime/telemetry/http-server.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { fixedTls } from '../../support/net/fixed-tls.ts';
 import { testTls } from '../../support/test-certificate.ts';
 

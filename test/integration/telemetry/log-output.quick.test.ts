@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { openSync, readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
-import { BackgroundLines, WAITING_CHARACTERS_MAX } from '../../../src/telemetry/log-output.ts';
+import { BackgroundLines, WAITING_CHARACTERS_MAX } from '../../../src/runtime/telemetry/log-output.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('waits for a hung file only beyond the limit, and goes on in order afterwards', async () => {
@@ -29,7 +29,7 @@ it('leaves a file alone in the turn that logs, and writes its last lines at an e
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
   const program = `
-    const { writeToStderr } = await import(${JSON.stringify(import.meta.resolve('../../../src/telemetry/log-output.ts'))});
+    const { writeToStderr } = await import(${JSON.stringify(import.meta.resolve('../../../src/runtime/telemetry/log-output.ts'))});
     for (const line of ['one ', 'two']) writeToStderr(line);
     fs.writeSync(1, String(fs.fstatSync(2).size));
     process.exit();`;

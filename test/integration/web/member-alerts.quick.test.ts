@@ -1,7 +1,7 @@
 // The overview knows every alert of the chart.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
 import { memberAlerts } from '../../../src/web/member-alerts.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
 

@@ -5,8 +5,8 @@
 import type { Append } from '../../../src/domain/append.ts';
 import { isStoreError } from '../../../src/domain/errors.ts';
 import { chunkLocations } from '../../../src/storage/cql/log/group-rows.ts';
-import { itemsOfPage } from '../../../src/record/page.ts';
-import { RemovedRange } from '../../../src/record/removed-records.ts';
+import { itemsOfPage } from '../../../src/storage/record/page.ts';
+import { RemovedRange } from '../../../src/storage/record/removed-records.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';
 import type { Death, MortalAccess } from '../../support/client/mortal-streams.ts';
 import type { MemoryTables } from '../../support/cql/memory-tables.ts';

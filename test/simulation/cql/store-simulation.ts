@@ -9,8 +9,8 @@
  * of failed commits are freed.
  */
 import { defined } from '../../../src/lib/assert.ts';
-import type { Store } from '../../../src/ports/store.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { judgeHistory } from '../../chaos/judge.ts';
 import { MortalStreams } from '../../support/client/mortal-streams.ts';
 import { Workload } from '../../support/client/workload.ts';

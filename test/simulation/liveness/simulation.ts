@@ -7,7 +7,7 @@
  */
 import type { Beginning } from '../../../src/cluster/member-options.ts';
 import { defined } from '../../../src/lib/assert.ts';
-import type { ClusterStatus } from '../../../src/ports/cluster-admin.ts';
+import type { ClusterStatus } from '../../../src/storage/ports/cluster-admin.ts';
 import { Network } from '../virtual/network.ts';
 import { Simulation } from '../virtual/simulation.ts';
 import type { RunOptions, RunResult, RunTotals } from '../virtual/simulation.ts';

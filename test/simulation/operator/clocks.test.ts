@@ -8,7 +8,7 @@ import { checkedClock } from '../../../operator/kubernetes/checked-clock.ts';
 import { certificatesIn } from '../../../operator/observe/cluster-secrets.ts';
 import { textIn } from '../../../operator/observe/read-secret.ts';
 import { defined } from '../../../src/lib/assert.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { clusterWith } from '../../support/operator/cluster-specs.ts';
 import { ScriptedApi } from '../../support/operator/scripted-api.ts';
 import { runs, TEST_SEED } from '../../support/runs.ts';

@@ -7,7 +7,7 @@ import type { Beginning } from '../../../src/cluster/member-options.ts';
 import { FEATURE_LEVEL } from '../../../src/domain/feature-level.ts';
 import { newMember } from '../../../src/storage/files/directory/identity.ts';
 import type { Identity } from '../../../src/storage/files/directory/identity.ts';
-import type { Logger } from '../../../src/telemetry/logger.ts';
+import type { Logger } from '../../../src/runtime/telemetry/logger.ts';
 import { Machine } from '../virtual/machine.ts';
 import { clock } from '../virtual/scheduler.ts';
 import { hashBytes } from '../../support/hash.ts';

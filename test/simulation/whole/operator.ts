@@ -2,7 +2,7 @@
  * The operator of a simulated cluster: it changes the members and transfers the leadership, and
  * gives up after a while. Never causes a loss that no store could survive.
  */
-import type { ClusterAdmin } from '../../../src/ports/cluster-admin.ts';
+import type { ClusterAdmin } from '../../../src/storage/ports/cluster-admin.ts';
 import { isStoreError, StoreError } from '../../../src/domain/errors.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import { Violation } from '../virtual/violation.ts';

@@ -1,8 +1,8 @@
 /**
  * A target in memory. Each process gets its own view, whose operations a test can delay or fail.
  */
-import { BackupError } from '../../../src/transfer/backup/backup-error.ts';
-import type { BackupTarget } from '../../../src/transfer/backup/targets/target.ts';
+import { BackupError } from '../../../src/backup/backup-error.ts';
+import type { BackupTarget } from '../../../src/backup/targets/target.ts';
 
 /** The files of a target, by path. */
 export type TargetFiles = Map<string, Buffer>;

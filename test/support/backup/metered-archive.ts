@@ -1,8 +1,8 @@
 /**
  * Counts what a task reads of an archive in memory.
  */
-import type { Archive } from '../../../src/transfer/backup/archive.ts';
-import { openArchive } from '../../../src/transfer/backup/open-archive.ts';
+import type { Archive } from '../../../src/backup/archive.ts';
+import { openArchive } from '../../../src/backup/open-archive.ts';
 import { memoryTarget } from './memory-target.ts';
 import type { TargetFiles } from './memory-target.ts';
 

@@ -3,15 +3,15 @@
  * The basis of the cluster tests. Ticks are short, so elections take tens of milliseconds.
  */
 import type { Beginning, OpenReplicatedStoreOptions } from '../../../src/cluster/member-options.ts';
-import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../../src/storage/ports/replicated-node.ts';
 import type { DriverSettings } from '../../../src/cluster/driver/settings.ts';
 import { isStoreError } from '../../../src/domain/errors.ts';
 import type { AppendResult } from '../../../src/domain/append.ts';
 import { FEATURE_LEVEL } from '../../../src/domain/feature-level.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { delay, systemClock } from '../../../src/lib/clock.ts';
-import type { Logger } from '../../../src/telemetry/logger.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import type { Logger } from '../../../src/runtime/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { AppendPipeline } from '../../../src/pipeline/append/append-pipeline.ts';
 import { append } from '../events.ts';
 import { MemoryDisk } from '../disk/memory-disk.ts';

@@ -4,7 +4,7 @@
 import { onTestFinished } from 'vitest';
 import { createHash, randomUUID } from 'node:crypto';
 import type { ClusterCredentials } from '../../../src/cluster/membership/cluster-secrets.ts';
-import type { MemberInfo } from '../../../src/ports/cluster-admin.ts';
+import type { MemberInfo } from '../../../src/storage/ports/cluster-admin.ts';
 import { MessageType } from '../../../src/raft/messages.ts';
 import type { Message } from '../../../src/raft/messages.ts';
 import type {
@@ -20,9 +20,9 @@ import type { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { fixedTls } from '../net/fixed-tls.ts';
-import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
+import type { TlsMaterial } from '../../../src/runtime/net/tls/tls-source.ts';
 import { PeerTransport } from '../../../src/cluster/peer/peer-transport.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { eventually } from '../eventually.ts';
 
 export interface RecordedMember {

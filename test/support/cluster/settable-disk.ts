@@ -3,7 +3,7 @@
  */
 import { levelAt, limitsOf } from '../../../src/cluster/disk/disk-limits.ts';
 import type { MemberDisk } from '../../../src/cluster/disk/member-disk.ts';
-import type { DiskLevel, DiskReport } from '../../../src/ports/member-health.ts';
+import type { DiskLevel, DiskReport } from '../../../src/storage/ports/member-health.ts';
 
 const MiB = 1024 * 1024;
 const RESERVE = 100 * MiB;

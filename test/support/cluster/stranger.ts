@@ -5,7 +5,7 @@
 import { createConnection } from 'node:net';
 import type { Socket } from 'node:net';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { parseHostPort } from '../../../src/net/host-port.ts';
+import { parseHostPort } from '../../../src/runtime/net/host-port.ts';
 import { FrameConnection } from '../../../src/cluster/peer/frames/frame-connection.ts';
 import type { Frame } from '../../../src/cluster/peer/frames/frame.ts';
 import { FrameKind } from '../../../src/cluster/peer/frames/frame.ts';

@@ -15,7 +15,7 @@ import type { Dispatched } from '../../../src/jobs/consumer-groups/dispatch/deli
 import type { GroupConsumer } from '../../../src/jobs/consumer-groups/group-consumer.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { messageEvent } from '../../../src/record/wire-events.ts';
+import { messageEvent } from '../../../src/storage/record/wire-events.ts';
 import { ANY, proposed } from '../events.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { SeededRandom } from '../seeded-random.ts';

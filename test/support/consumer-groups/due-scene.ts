@@ -9,7 +9,7 @@ import { readChunk, scheduleStream } from '../../../src/jobs/consumer-groups/sch
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { streamEvents } from '../../../src/pipeline/read/stream-reads.ts';
-import { messageEvent } from '../../../src/record/wire-events.ts';
+import { messageEvent } from '../../../src/storage/record/wire-events.ts';
 import { ANY, proposed } from '../events.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { openGroups } from './groups-in-memory.ts';

@@ -13,11 +13,11 @@ import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
-import type { LogFields } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
+import type { LogFields } from '../../../src/runtime/telemetry/logger.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { reclaimerOf } from '../store/state-twins.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { ANY, eventId, proposed } from '../events.ts';
 import { ManualClock } from '../manual-clock.ts';
 

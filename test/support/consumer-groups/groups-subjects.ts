@@ -2,14 +2,14 @@
  * Stores that run consumer groups and server projections, and serve clients over gRPC.
  */
 import { GraveyarClient } from '../../../src/client/index.ts';
-import type { ClusterAdmin, LeaderHint } from '../../../src/ports/cluster-admin.ts';
+import type { ClusterAdmin, LeaderHint } from '../../../src/storage/ports/cluster-admin.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
 import { Projections } from '../../../src/jobs/projections/projections.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import type { Leadership } from '../../../src/jobs/leader-job.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { MemoryCluster } from '../cluster/memory-cluster.ts';
 import { startService } from '../grpc/grpc-service.ts';
 import type { GroupsSubject } from '../../contract/consumer-groups.contract.ts';

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll } from 'vitest';
-import { parseHostPort, printHostPort } from '../../../src/net/host-port.ts';
+import { parseHostPort, printHostPort } from '../../../src/runtime/net/host-port.ts';
 import { CqlConnection } from '../../../src/storage/cql/driver/cql-connection.ts';
 import { createKeyspace } from '../../../src/storage/cql/driver/schema.ts';
 import { freePorts } from '../processes/free-ports.ts';

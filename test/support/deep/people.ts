@@ -6,7 +6,7 @@
  * every person has an indexed field or a state, and the old events lie far from the new ones.
  */
 import type { GraveyarClient, NewEvent } from '../../../src/client/index.ts';
-import { INLINE_PAGE_BYTES } from '../../../src/record/page.ts';
+import { INLINE_PAGE_BYTES } from '../../../src/storage/record/page.ts';
 import { BLOB_BYTES_MIN } from '../../../src/storage/rocks/rocks-key-value.ts';
 import { appendFiller, buildDeepStore } from './deep-store.ts';
 

@@ -5,13 +5,13 @@
 import type { OpenReplicatedStoreOptions } from '../../../src/cluster/member-options.ts';
 import { openMemberAt } from '../../../src/cluster/open-member-at.ts';
 import { newClusterKey } from '../../../src/cluster/membership/cluster-secrets.ts';
-import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../../src/storage/ports/replicated-node.ts';
 import type { Rejoining } from '../../../src/cluster/self-repair.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { corruption } from '../../../src/record/corruption.ts';
+import { corruption } from '../../../src/storage/record/corruption.ts';
 import type { KeyValue, WriteBatch } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { SettableDisk } from '../cluster/settable-disk.ts';
 import { MemoryFileSystem } from './memory-file-system.ts';
 import { SeededRandom } from '../seeded-random.ts';

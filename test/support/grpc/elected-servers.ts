@@ -3,7 +3,7 @@
  */
 import { onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
-import type { ClusterAdmin, LeaderHint } from '../../../src/ports/cluster-admin.ts';
+import type { ClusterAdmin, LeaderHint } from '../../../src/storage/ports/cluster-admin.ts';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
 import { startService } from './grpc-service.ts';

@@ -21,8 +21,8 @@ import { IndexCatalog } from '../../../src/pipeline/system/index-catalog.ts';
 import { planWorkers } from '../../../src/server/worker-plan.ts';
 import { TEST_WORKERS } from '../workers.ts';
 import { MemoryStore } from '../store/memory-store.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
-import type { Logger, LogFields } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
+import type { Logger, LogFields } from '../../../src/runtime/telemetry/logger.ts';
 
 /** An error that the server logged. */
 export interface LoggedError {

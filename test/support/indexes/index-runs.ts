@@ -15,7 +15,7 @@ import type { SearchCondition } from '../../../src/domain/query/search.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { AllRead } from '../../../src/pipeline/event-pipeline.ts';
-import { INLINE_PAGE_BYTES } from '../../../src/record/page.ts';
+import { INLINE_PAGE_BYTES } from '../../../src/storage/record/page.ts';
 import { checkState } from '../../../src/storage/check/check-state.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { VALUES_MAX } from '../../../src/storage/indexes/value-hashes.ts';

@@ -11,7 +11,7 @@ import type { KeyValue } from '../../../src/storage/key-value/key-value.ts';
 import { Reclaimer } from '../../../src/storage/reclaim/reclaimer.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { localIndexStore } from '../../../src/storage/indexes/local-index-store.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { ANY, proposed, transaction } from '../events.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 

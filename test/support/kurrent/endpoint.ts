@@ -3,9 +3,9 @@
  * string is called, so that host must be the leader.
  */
 import { readFileSync } from 'node:fs';
-import { parseConnectionString, PASSWORD_VARIABLE } from '../../../src/import-export/source/connection-string.ts';
+import { parseConnectionString, PASSWORD_VARIABLE } from '../../../src/tools/import-export/source/connection-string.ts';
 import { defined } from '../../../src/lib/assert.ts';
-import { printHostPort } from '../../../src/net/host-port.ts';
+import { printHostPort } from '../../../src/runtime/net/host-port.ts';
 
 export interface Endpoint {
   readonly address: string;

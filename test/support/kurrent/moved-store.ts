@@ -2,13 +2,13 @@
  * Moves a small source into a store by hand, and reads it as KurrentDB's clients do.
  */
 import type { Metadata } from '@grpc/grpc-js';
-import { MoveRecord } from '../../../src/import-export/from-store/move-record.ts';
-import type { ViewLink } from '../../../src/import-export/from-store/move-record.ts';
+import { MoveRecord } from '../../../src/tools/import-export/from-store/move-record.ts';
+import type { ViewLink } from '../../../src/tools/import-export/from-store/move-record.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import type { SourcePosition } from '../../../src/domain/event.ts';
 import { twice, wirePosition } from '../../../src/grpc/kurrent/values/position.ts';
 import type { ReadReq_Options as Options, ReadResp } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
-import { EMPTY_CHECKPOINT } from '../../../src/import-export/from-store/move-checkpoint.ts';
+import { EMPTY_CHECKPOINT } from '../../../src/tools/import-export/from-store/move-checkpoint.ts';
 import { headers, streamsClient } from './raw-streams.ts';
 
 /** The events `c` and `d` are an explicit transaction. The source's own events go on to 900. */

@@ -2,7 +2,7 @@
  * A stand-in for KurrentDB and a new store, with `graveyar import --from` between them.
  */
 import { expect } from 'vitest';
-import type { StoreImportResult } from '../../../src/import-export/from-store/import-store.ts';
+import type { StoreImportResult } from '../../../src/tools/import-export/from-store/import-store.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { runInProcess } from '../processes/in-process.ts';

@@ -7,7 +7,7 @@ import { LeaseLost } from '../../../operator/kubernetes/lease-election.ts';
 import { runOperator } from '../../../operator/run-operator.ts';
 import { loadOperatorSettings } from '../../../operator/settings.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import type { Logger } from '../../../src/telemetry/logger.ts';
+import type { Logger } from '../../../src/runtime/telemetry/logger.ts';
 
 export interface KilledOperatorOptions {
   readonly kubeconfig: string;

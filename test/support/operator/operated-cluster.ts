@@ -5,7 +5,7 @@
 import { runOperator } from '../../../operator/run-operator.ts';
 import { loadOperatorSettings } from '../../../operator/settings.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { createPinoLogger } from '../../../src/telemetry/pino-logger.ts';
+import { createPinoLogger } from '../../../src/runtime/telemetry/pino-logger.ts';
 import { startControlPlane } from '../../tooling/kubernetes/control-plane.ts';
 import type { ControlPlane } from '../../tooling/kubernetes/control-plane.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';

@@ -6,7 +6,7 @@ import { defined } from '../../../src/lib/assert.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { MiB } from '../../../src/lib/sizes.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { recordsIn } from '../../../src/record/removed-records.ts';
+import { recordsIn } from '../../../src/storage/record/removed-records.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { recordsOf } from '../../../src/storage/state/bundles/bundle.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';

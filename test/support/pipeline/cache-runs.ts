@@ -7,7 +7,7 @@ import { isStoreError } from '../../../src/domain/errors.ts';
 import { CompiledQuery } from '../../../src/domain/query/compiled-query.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { INLINE_PAGE_BYTES } from '../../../src/record/page.ts';
+import { INLINE_PAGE_BYTES } from '../../../src/storage/record/page.ts';
 import { proposed } from '../events.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { appendOfStep } from '../store/life-steps.ts';

@@ -13,7 +13,7 @@ import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts'
 import type { CallerPipeline, Loaded, StreamRead } from '../../../src/pipeline/event-pipeline.ts';
 import { GuardedPipeline } from '../../../src/security/guarded-pipeline.ts';
 import { OpenOperations } from '../../../src/security/open-operations.ts';
-import { ALL_STREAMS } from '../../../src/security/role.ts';
+import { ALL_STREAMS } from '../../../src/domain/access/role.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { ANY, proposed } from '../events.ts';
 import { SeededRandom } from '../seeded-random.ts';

@@ -6,7 +6,7 @@ import { defined } from '../../../src/lib/assert.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline, PipelineOptions } from '../../../src/pipeline/create-pipeline.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';

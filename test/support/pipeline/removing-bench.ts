@@ -7,8 +7,8 @@ import { erasureEvent, ERASURES_STREAM } from '../../../src/domain/removal/erasu
 import { decodeRetention, KEEP_ALL, visibleFrom } from '../../../src/domain/removal/retention.ts';
 import type { Retention } from '../../../src/domain/removal/retention.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../../src/domain/removal/stream-metadata.ts';
-import { affectedBy } from '../../../src/record/stored-append.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import { affectedBy } from '../../../src/storage/record/stored-append.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { ANY, eventId, proposed, transaction } from '../events.ts';
 import { settle } from '../store/controlled-store.ts';
 import { AppendBench } from './stepped-pipeline.ts';

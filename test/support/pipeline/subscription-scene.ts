@@ -8,8 +8,8 @@ import { createSubscriptions } from '../../../src/pipeline/subscribe/create-subs
 import type { Subscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
 import type { SubscriptionSettings } from '../../../src/pipeline/subscribe/subscription-settings.ts';
 import { MemoryStore } from '../store/memory-store.ts';
-import type { Store } from '../../../src/ports/store.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { StoreWriter } from '../store/store-writer.ts';
 import { Subscriber } from './subscriber.ts';

@@ -3,8 +3,8 @@
  * module: a new authority counts as known to all after 9 seconds instead of 3 minutes. Everything
  * else keeps its pace.
  */
-import { TlsRotation } from '../../../src/net/tls/tls-rotation.ts';
-import type { Moment } from '../../../src/net/tls/tls-rotation.ts';
+import { TlsRotation } from '../../../src/runtime/net/tls/tls-rotation.ts';
+import type { Moment } from '../../../src/runtime/net/tls/tls-rotation.ts';
 
 const FACTOR = 20;
 const fast = ({ millis, micros }: Moment): Moment => ({ millis: millis * FACTOR, micros });

@@ -6,7 +6,7 @@ import type { ChildProcess, SpawnOptions } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { join } from 'node:path';
-import { printHostPort } from '../../../src/net/host-port.ts';
+import { printHostPort } from '../../../src/runtime/net/host-port.ts';
 import { DIRECT_IMPORTS } from '../../tooling/compile-cache.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
 import { WORKERS_ENVIRONMENT } from '../workers.ts';

@@ -3,7 +3,7 @@
  */
 import { onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
-import type { Report } from '../../../src/verify/verifier.ts';
+import type { Report } from '../../../src/tools/verify/verifier.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
 import { runInProcess } from './in-process.ts';
 

@@ -7,7 +7,7 @@ import { Projections } from '../../../src/jobs/projections/projections.ts';
 import type { ProjectionsOptions } from '../../../src/jobs/projections/projections.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { InterruptedLeadership, UNSECURED } from '../consumer-groups/groups-subjects.ts';
 import { startService } from '../grpc/grpc-service.ts';
 import { MemoryStore } from '../store/memory-store.ts';

@@ -3,10 +3,10 @@
  * it has added that many events.
  */
 import { systemClock } from '../../../src/lib/clock.ts';
-import { openArchive } from '../../../src/transfer/backup/open-archive.ts';
-import { openTarget } from '../../../src/transfer/backup/targets/open-target.ts';
-import { openDirectoryTarget } from '../../../src/transfer/copy/directory-target.ts';
-import { restoreStore } from '../../../src/transfer/restore/restore-store.ts';
+import { openArchive } from '../../../src/backup/open-archive.ts';
+import { openTarget } from '../../../src/backup/targets/open-target.ts';
+import { openDirectoryTarget } from '../../../src/tools/copy/directory-target.ts';
+import { restoreStore } from '../../../src/tools/restore/restore-store.ts';
 
 const [from = '', into = '', events = ''] = process.argv.slice(2);
 const { signal } = new AbortController();

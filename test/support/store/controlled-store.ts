@@ -7,10 +7,10 @@
 import type { DecisionFacts, DecisionNeed } from '../../../src/domain/append.ts';
 import type { StoreError } from '../../../src/domain/errors.ts';
 import type { Query } from '../../../src/domain/query/query.ts';
-import type { AppliedListener, StreamSummary } from '../../../src/ports/store-reads.ts';
-import type { EncodedGroup } from '../../../src/record/group.ts';
-import type { CommitOutcome, DecisionGrant, Store } from '../../../src/ports/store.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import type { AppliedListener, StreamSummary } from '../../../src/storage/ports/store-reads.ts';
+import type { EncodedGroup } from '../../../src/storage/record/group.ts';
+import type { CommitOutcome, DecisionGrant, Store } from '../../../src/storage/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 
 interface Held<T> {
   readonly resolve: (value: T) => void;

@@ -3,9 +3,9 @@
  */
 import { expect } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
-import type { EncodedGroup } from '../../../src/record/group.ts';
-import type { CommitOutcome, Store } from '../../../src/ports/store.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
+import type { EncodedGroup } from '../../../src/storage/record/group.ts';
+import type { CommitOutcome, Store } from '../../../src/storage/ports/store.ts';
 import { proposed } from '../events.ts';
 
 const SIGNAL = new AbortController().signal;

@@ -1,8 +1,8 @@
 /**
  * A state in memory, and groups of appends for it.
  */
-import { encodeGroup } from '../../../src/record/group.ts';
-import type { EncodedGroup } from '../../../src/record/group.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
+import type { EncodedGroup } from '../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { Decider } from './decided.ts';
 import { proposed } from '../events.ts';

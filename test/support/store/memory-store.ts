@@ -11,12 +11,12 @@ import type { StoreIdentity } from '../../../src/domain/store-identity.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { systemClock, yieldToEventLoop } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
-import type { AppliedListener } from '../../../src/ports/store-reads.ts';
+import type { AppliedListener } from '../../../src/storage/ports/store-reads.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import type { EncodedGroup } from '../../../src/record/group.ts';
+import type { EncodedGroup } from '../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { StateReads } from '../../../src/storage/state/state-reads.ts';
-import type { CommitOutcome, DecisionGrant, Store } from '../../../src/ports/store.ts';
+import type { CommitOutcome, DecisionGrant, Store } from '../../../src/storage/ports/store.ts';
 
 const ONLY_EPOCH = 1;
 

@@ -9,13 +9,13 @@ import { changeRetention, encodeRetention, KEEP_ALL, tombstone } from '../../../
 import type { Retention } from '../../../src/domain/removal/retention.ts';
 import { isSystemStream, subjectOf } from '../../../src/domain/removal/stream-metadata.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
 import type { KeyRange } from '../../../src/storage/state/keys.ts';
 import type { WriteBatch } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { Reclaimer } from '../../../src/storage/reclaim/reclaimer.ts';
-import type { Store } from '../../../src/ports/store.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { proposed } from '../events.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { Decider } from './decided.ts';

@@ -4,10 +4,10 @@
  */
 import { expect } from 'vitest';
 import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';
-import type { ReadDirection } from '../../../src/ports/store-reads.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
-import type { CommitOutcome, Store } from '../../../src/ports/store.ts';
-import type { StoredAppend } from '../../../src/record/stored-append.ts';
+import type { ReadDirection } from '../../../src/storage/ports/store-reads.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
+import type { CommitOutcome, Store } from '../../../src/storage/ports/store.ts';
+import type { StoredAppend } from '../../../src/storage/record/stored-append.ts';
 import { Decider } from './decided.ts';
 
 /** One append. By default, its time is later than that of the previous group. */

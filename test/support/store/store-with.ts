@@ -1,7 +1,7 @@
 /**
  * A real store with some methods replaced.
  */
-import type { Store } from '../../../src/ports/store.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 
 /** Returns `inner` with the methods in `replaced`. */
 export function storeWith(inner: Store, replaced: Partial<Store>): Store {

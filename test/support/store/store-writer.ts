@@ -4,8 +4,8 @@
  */
 import type { DecidedAppend } from '../../../src/domain/append.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';
-import { encodeGroup } from '../../../src/record/group.ts';
-import type { Store } from '../../../src/ports/store.ts';
+import { encodeGroup } from '../../../src/storage/record/group.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
 import { proposed } from '../events.ts';
 
 /** A requested append: a stream, and its events by type and tags. */

@@ -4,12 +4,12 @@
 import { onTestFinished } from 'vitest';
 import { limits } from '../../../src/domain/limits.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import type { Upgrade } from '../../../src/net/tls/optional-tls.ts';
-import type { ClusterStatus } from '../../../src/ports/cluster-admin.ts';
+import type { Upgrade } from '../../../src/runtime/net/tls/optional-tls.ts';
+import type { ClusterStatus } from '../../../src/storage/ports/cluster-admin.ts';
 import type { AccessControl } from '../../../src/security/access-control.ts';
-import { createHttpServer } from '../../../src/telemetry/http-server.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
+import { createHttpServer } from '../../../src/runtime/telemetry/http-server.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
 import { History } from '../../../src/web/history.ts';
 import type { WebPolicy } from '../../../src/web/request-guard.ts';
 import { WebHandler } from '../../../src/web/web-handler.ts';

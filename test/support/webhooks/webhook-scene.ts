@@ -13,9 +13,9 @@ import type { GroupSettings, WebhookSettings } from '../../../src/client/index.t
 import { readKeys } from '../../../src/jobs/webhooks/secrets.ts';
 import { Webhooks } from '../../../src/jobs/webhooks/webhooks.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
-import { parseDestination } from '../../../src/net/destinations.ts';
-import { createWebhookMetrics } from '../../../src/telemetry/metrics/consumer-group-metrics.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
+import { parseDestination } from '../../../src/runtime/net/destinations.ts';
+import { createWebhookMetrics } from '../../../src/runtime/telemetry/metrics/consumer-group-metrics.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
 import { eventually } from '../eventually.ts';
 import { startSecured } from '../security/secured-service.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';

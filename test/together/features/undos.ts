@@ -5,7 +5,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { RecordedEvent } from '../../../src/client/index.ts';
-import { EXIT } from '../../../src/exit/exit-code.ts';
+import { EXIT } from '../../../src/runtime/exit/exit-code.ts';
 import type { Feature } from '../feature.ts';
 import { markersIn, SOURCES, textOf } from '../world.ts';
 import type { World } from '../world.ts';

@@ -60,6 +60,9 @@ interface Suite {
   readonly tests: readonly string[];
 }
 
+/** The code that writes or reads whole stores. */
+const TRANSFER = ['src/backup/', 'src/tools/copy/', 'src/tools/fork/', 'src/tools/restore/', 'src/tools/own-events.ts'];
+
 /**
  * Which tests are about which code. Imports cannot tell, because most slow tests load the whole
  * server.
@@ -95,11 +98,11 @@ export const SUITES: readonly Suite[] = [
     tests: ['contract/applications/', 'cluster/applications/', 'releases/read-models'],
   },
   {
-    paths: ['src/cli/', 'src/config/', 'src/exit/', 'src/main.ts'],
+    paths: ['src/cli/', 'src/runtime/config/', 'src/runtime/exit/', 'src/main.ts'],
     tests: ['cli/accepted', 'cli/commands', 'cli/input-output', 'cli/stream', 'cli/timeouts', 'cli/wrong-input'],
   },
   {
-    paths: ['src/import-export/', 'src/cli/import-export/'],
+    paths: ['src/tools/import-export/', 'src/cli/import-export/'],
     tests: [
       'cli/import-export/',
       'cluster/applications/postgres-import',
@@ -108,7 +111,7 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
-    paths: ['src/import-export/from-store/', 'src/import-export/source/', 'src/domain/move/'],
+    paths: ['src/tools/import-export/from-store/', 'src/tools/import-export/source/', 'src/domain/move/'],
     tests: [
       'integration/move/',
       'cluster/move',
@@ -118,7 +121,7 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
-    paths: ['src/transfer/backup/', 'src/jobs/archive/', 'src/cli/backup/'],
+    paths: ['src/backup/', 'src/jobs/archive/', 'src/cli/backup/'],
     tests: [
       'integration/archive/',
       'integration/backup/',
@@ -129,7 +132,7 @@ export const SUITES: readonly Suite[] = [
     ],
   },
   {
-    paths: ['src/transfer/', 'src/cli/restore/', 'src/cli/copy/', 'src/import-export/rebuild/'],
+    paths: [...TRANSFER, 'src/cli/restore/', 'src/cli/copy/', 'src/tools/import-export/rebuild/'],
     tests: ['integration/restore/', 'integration/cluster/copy', 'integration/cluster/fork', 'cli/import-export/copy'],
   },
   {
@@ -154,24 +157,24 @@ export const SUITES: readonly Suite[] = [
       'releases/group-steering',
     ],
   },
-  { paths: ['src/verify/', 'src/cli/verify/'], tests: ['cli/verify/', 'e2e/'] },
+  { paths: ['src/tools/verify/', 'src/cli/verify/'], tests: ['cli/verify/', 'e2e/'] },
   { paths: ['src/jobs/webhooks/'], tests: ['contract/webhooks/', 'cli/webhooks', 'docs/express', 'releases/jobs'] },
   { paths: ['src/jobs/', 'src/server/resources/'], tests: ['cli/costs/', 'soak/'] },
   {
-    paths: ['src/grpc/kurrent/', 'proto/kurrent/'],
+    paths: ['src/grpc/kurrent/', 'src/wire/kurrent/', 'proto/kurrent/'],
     tests: ['contract/kurrent/', 'kurrent/recorded/', 'cluster/compatible-', 'fuzz/kurrent'],
   },
   { paths: ['src/grpc/', 'proto/'], tests: ['contract/grpc/', 'integration/grpc/', 'unit/grpc/', 'fuzz/grpc'] },
   {
-    paths: ['src/security/', 'src/grpc/access/', 'src/server/access/', 'src/cli/access/'],
+    paths: ['src/security/', 'src/domain/access/', 'src/grpc/access/', 'src/server/access/', 'src/cli/access/'],
     tests: ['contract/security/', 'integration/security/', 'cli/security/users', 'releases/dollar-streams'],
   },
   {
-    paths: ['src/net/', 'src/certificates/', 'src/cli/certs/', 'src/cli/client-'],
+    paths: ['src/runtime/net/', 'src/runtime/certificates/', 'src/cli/certs/', 'src/cli/client-'],
     tests: ['integration/net/', 'cluster/security/', 'cli/security/', 'integration/server/offered-tls'],
   },
   {
-    paths: ['src/server/', 'src/telemetry/', 'src/config/', 'src/cli/serve-command.ts'],
+    paths: ['src/server/', 'src/runtime/telemetry/', 'src/runtime/config/', 'src/cli/serve-command.ts'],
     tests: ['integration/server/', 'cli/serve', 'cli/listen', 'cli/platform', 'cli/workers'],
   },
   { paths: ['src/server/resources/', 'src/storage/rocks/'], tests: ['abuse/'] },
@@ -184,10 +187,10 @@ export const SUITES: readonly Suite[] = [
     tests: ['cluster/eras', 'contract/many-deletions', 'unit/storage/reclaim/', 'releases/eras', 'releases/forgotten-'],
   },
   {
-    paths: ['src/storage/', 'src/record/', 'src/ports/'],
+    paths: ['src/storage/'],
     tests: ['integration/storage/', 'contract/store/', 'unit/storage/', 'cli/full-disk'],
   },
-  { paths: ['src/storage/', 'src/record/', 'src/transfer/'], tests: ['releases/stored-data'] },
+  { paths: ['src/storage/', ...TRANSFER], tests: ['releases/stored-data'] },
   { paths: ['src/storage/rocks/', 'src/cluster/recover-'], tests: ['releases/power-loss'] },
   {
     paths: ['src/storage/indexes/', 'src/pipeline/search/', 'src/domain/query/'],

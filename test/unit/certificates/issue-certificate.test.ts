@@ -2,9 +2,13 @@
 // openssl judge them.
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { factsOf, validityProblem } from '../../../src/certificates/certificate-facts.ts';
-import { createAuthority, issueCertificate, renewAuthority } from '../../../src/certificates/issue-certificate.ts';
-import type { Subject } from '../../../src/certificates/issue-certificate.ts';
+import { factsOf, validityProblem } from '../../../src/runtime/certificates/certificate-facts.ts';
+import {
+  createAuthority,
+  issueCertificate,
+  renewAuthority,
+} from '../../../src/runtime/certificates/issue-certificate.ts';
+import type { Subject } from '../../../src/runtime/certificates/issue-certificate.ts';
 import { peerCertificates } from '../../support/cluster/peer-certificates.ts';
 
 const from = new Date('2026-01-01T00:00:00Z');

@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { confirm } from '../../../src/cli/stream/confirm.ts';
 import type { Terminal } from '../../../src/cli/terminal.ts';
-import { EXIT } from '../../../src/exit/exit-code.ts';
+import { EXIT } from '../../../src/runtime/exit/exit-code.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 
 /** A terminal on which the user has typed `keys`. */

@@ -1,8 +1,8 @@
 // Damage does not end the reclaiming of a member for good.
 import { expect, it } from 'vitest';
 import { keepReclaiming, RETRY_MILLIS } from '../../../src/cluster/keep-reclaiming.ts';
-import { corruption } from '../../../src/record/corruption.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { corruption } from '../../../src/storage/record/corruption.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { settle } from '../../support/store/controlled-store.ts';
 

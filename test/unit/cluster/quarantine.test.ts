@@ -1,8 +1,8 @@
 // What a quarantined member records for its next start, and what the next start makes of it.
 import { expect, it } from 'vitest';
 import { Quarantine } from '../../../src/cluster/quarantine.ts';
-import { SILENT_CLUSTER } from '../../../src/telemetry/cluster-observer.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { SILENT_CLUSTER } from '../../../src/runtime/telemetry/cluster-observer.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 
 it('records a lasting reason again when that failed, and only then', async () => {
   const noted: string[] = [];

@@ -1,9 +1,9 @@
 // The settings of a cluster member: their valid values and combinations.
 import { describe, expect, it } from 'vitest';
-import { clientAddressOf } from '../../../src/config/advertised.ts';
-import { loadSettings, printSettings } from '../../../src/config/load-settings.ts';
-import { SettingsError } from '../../../src/config/settings-error.ts';
-import type { SettingKey } from '../../../src/config/settings.ts';
+import { clientAddressOf } from '../../../src/runtime/config/advertised.ts';
+import { loadSettings, printSettings } from '../../../src/runtime/config/load-settings.ts';
+import { SettingsError } from '../../../src/runtime/config/settings-error.ts';
+import type { SettingKey } from '../../../src/runtime/config/settings.ts';
 
 type Flags = Partial<Record<SettingKey, string | boolean>>;
 

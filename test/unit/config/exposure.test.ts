@@ -1,9 +1,9 @@
 // A server that other machines can reach needs TLS and authentication, or `--insecure`.
 import { describe, expect, it } from 'vitest';
-import { describeRisks, risksOf } from '../../../src/config/exposure.ts';
-import { loadSettings } from '../../../src/config/load-settings.ts';
-import { SettingsError } from '../../../src/config/settings-error.ts';
-import type { SettingKey } from '../../../src/config/settings.ts';
+import { describeRisks, risksOf } from '../../../src/runtime/config/exposure.ts';
+import { loadSettings } from '../../../src/runtime/config/load-settings.ts';
+import { SettingsError } from '../../../src/runtime/config/settings-error.ts';
+import type { SettingKey } from '../../../src/runtime/config/settings.ts';
 
 type Flags = Partial<Record<SettingKey, string | boolean>>;
 

@@ -1,8 +1,8 @@
 // The settings for JWTs, and the rules between them.
 import { expect, it } from 'vitest';
-import { loadSettings, printSettings } from '../../../src/config/load-settings.ts';
-import { SettingsError } from '../../../src/config/settings-error.ts';
-import type { Settings } from '../../../src/config/settings.ts';
+import { loadSettings, printSettings } from '../../../src/runtime/config/load-settings.ts';
+import { SettingsError } from '../../../src/runtime/config/settings-error.ts';
+import type { Settings } from '../../../src/runtime/config/settings.ts';
 
 function load(flags: Readonly<Record<string, string | boolean>>): Settings {
   return loadSettings({ flags: { authentication: true, ...flags }, environment: {}, file: null });

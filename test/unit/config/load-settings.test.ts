@@ -1,11 +1,11 @@
 // Settings: their sources and precedence. All errors are reported together.
 import { describe, expect, it } from 'vitest';
 import { loadOperatorSettings, operatorVariables } from '../../../operator/settings.ts';
-import { loadSettings, printSettings, serverVariables } from '../../../src/config/load-settings.ts';
-import type { SettingsSources } from '../../../src/config/load-settings.ts';
-import { flagOf, variableOf } from '../../../src/config/setting.ts';
-import { SettingsError } from '../../../src/config/settings-error.ts';
-import { SETTING_KEYS } from '../../../src/config/settings.ts';
+import { loadSettings, printSettings, serverVariables } from '../../../src/runtime/config/load-settings.ts';
+import type { SettingsSources } from '../../../src/runtime/config/load-settings.ts';
+import { flagOf, variableOf } from '../../../src/runtime/config/setting.ts';
+import { SettingsError } from '../../../src/runtime/config/settings-error.ts';
+import { SETTING_KEYS } from '../../../src/runtime/config/settings.ts';
 
 function load(sources: Partial<SettingsSources>): ReturnType<typeof loadSettings> {
   return loadSettings({ flags: {}, environment: {}, file: null, ...sources });

@@ -1,9 +1,9 @@
 // Sizes and durations as text: they are exact, and round-trip.
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatDuration, parseDuration } from '../../../src/config/duration.ts';
+import { formatDuration, parseDuration } from '../../../src/runtime/config/duration.ts';
 import { describeDuration } from '../../../src/lib/text/quantities.ts';
-import { formatSize, parseSize } from '../../../src/config/size.ts';
+import { formatSize, parseSize } from '../../../src/runtime/config/size.ts';
 
 describe('sizes', () => {
   it.each([

@@ -2,7 +2,7 @@
 // problem.
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatEventLine, parseEventLine } from '../../../src/import-export/event-line.ts';
+import { formatEventLine, parseEventLine } from '../../../src/tools/import-export/event-line.ts';
 import { rawMembers } from '../../../src/lib/text/raw-members.ts';
 import { anyText } from '../../support/texts.ts';
 

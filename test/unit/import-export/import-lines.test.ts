@@ -1,12 +1,12 @@
 // How an import splits its input into lines, and derives their ids.
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EventLineError } from '../../../src/import-export/event-line.ts';
-import { lineId } from '../../../src/import-export/line-ids.ts';
-import { Columns } from '../../../src/import-export/input/columns.ts';
-import { LineParser } from '../../../src/import-export/input/line-parser.ts';
-import { readLines } from '../../../src/import-export/input/line-source.ts';
-import type { LineBatch } from '../../../src/import-export/input/line-source.ts';
+import { EventLineError } from '../../../src/tools/import-export/event-line.ts';
+import { lineId } from '../../../src/tools/import-export/line-ids.ts';
+import { Columns } from '../../../src/tools/import-export/input/columns.ts';
+import { LineParser } from '../../../src/tools/import-export/input/line-parser.ts';
+import { readLines } from '../../../src/tools/import-export/input/line-source.ts';
+import type { LineBatch } from '../../../src/tools/import-export/input/line-source.ts';
 
 async function* chunks(bytes: Uint8Array, sizes: readonly number[]): AsyncGenerator<Uint8Array> {
   let at = 0;

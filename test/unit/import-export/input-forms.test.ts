@@ -2,8 +2,8 @@
 import { Readable } from 'node:stream';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { nestedArray } from '../../../src/import-export/input/nested-array.ts';
-import { TIME_FORMATS } from '../../../src/import-export/input/time-format.ts';
+import { nestedArray } from '../../../src/tools/import-export/input/nested-array.ts';
+import { TIME_FORMATS } from '../../../src/tools/import-export/input/time-format.ts';
 
 it.each([
   ['unix-seconds', '1615284900.1234567', '2021-03-09T10:15:00.123456Z'],

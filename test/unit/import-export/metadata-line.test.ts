@@ -1,7 +1,7 @@
 // The metadata of a stream as one line of an export.
 import { describe, expect, it } from 'vitest';
-import { EventLineError } from '../../../src/import-export/event-line.ts';
-import { formatMetadataLine, parseMetadataLine } from '../../../src/import-export/metadata-line.ts';
+import { EventLineError } from '../../../src/tools/import-export/event-line.ts';
+import { formatMetadataLine, parseMetadataLine } from '../../../src/tools/import-export/metadata-line.ts';
 import type { RecordedEvent } from '../../../src/domain/event.ts';
 import { encodeRetention, KEEP_ALL } from '../../../src/domain/removal/retention.ts';
 import { eventId, proposed } from '../../support/events.ts';

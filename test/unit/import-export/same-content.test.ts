@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { withoutContent } from '../../../src/domain/event.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';
-import { withOriginalTime } from '../../../src/import-export/event-times.ts';
-import { differenceOf } from '../../../src/import-export/same-content.ts';
+import { withOriginalTime } from '../../../src/tools/import-export/event-times.ts';
+import { differenceOf } from '../../../src/tools/import-export/same-content.ts';
 
 const EVENT: ProposedEvent = {
   id: '00000000-0000-4000-8000-000000000001',

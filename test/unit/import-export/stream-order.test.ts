@@ -1,7 +1,7 @@
 // The check of revisions gives the same answers from memory and from its temporary file.
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { StreamOrder } from '../../../src/import-export/stream-order.ts';
+import { StreamOrder } from '../../../src/tools/import-export/stream-order.ts';
 import { runs, TEST_SEED } from '../../support/runs.ts';
 
 it('finds the same revisions out of order however few streams fit into memory', async () => {

@@ -5,7 +5,7 @@ import { FencedCheckpoint } from '../../../src/jobs/fenced-checkpoint.ts';
 import { LeaderJob } from '../../../src/jobs/leader-job.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { proposed } from '../../support/events.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';

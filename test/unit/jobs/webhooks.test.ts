@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
 import { ReceiverHealth, retryAfterMillis } from '../../../src/jobs/webhooks/receiver-health.ts';
 import { defined } from '../../../src/lib/assert.ts';
-import { allows, namesExactly, parseDestination } from '../../../src/net/destinations.ts';
+import { allows, namesExactly, parseDestination } from '../../../src/runtime/net/destinations.ts';
 
 it.each([
   ['A.test', 'a.test.', '192.0.2.1', true],

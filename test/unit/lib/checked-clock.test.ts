@@ -1,7 +1,7 @@
 // What a clock knows about its own jumps, and which clocks of other members outvote it.
 import { expect, it } from 'vitest';
 import { STEADY_MILLIS, CheckedClock } from '../../../src/lib/checked-clock.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const DAY_SECONDS = 86_400;

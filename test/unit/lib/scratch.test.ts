@@ -1,7 +1,7 @@
 // What a user sees when the working data of a command does not fit into the temporary directory.
 import { expect, it } from 'vitest';
-import { EXIT } from '../../../src/exit/exit-code.ts';
-import { describeFailure } from '../../../src/exit/failure.ts';
+import { EXIT } from '../../../src/runtime/exit/exit-code.ts';
+import { describeFailure } from '../../../src/runtime/exit/failure.ts';
 import { scratchDatabase } from '../../../src/lib/scratch.ts';
 
 function failureOf(sql: string): ReturnType<typeof describeFailure> | null {

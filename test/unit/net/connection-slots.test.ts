@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { ConnectionSlots } from '../../../src/net/connection-slots.ts';
+import { ConnectionSlots } from '../../../src/runtime/net/connection-slots.ts';
 
 /** The relevant part of a socket. Like a real one, it closes a moment after it is destroyed. */
 class TestSocket extends EventEmitter {

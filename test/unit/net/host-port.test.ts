@@ -1,6 +1,6 @@
 // Parsing and printing host:port.
 import { describe, expect, it } from 'vitest';
-import { parseHostPort, printHostPort } from '../../../src/net/host-port.ts';
+import { parseHostPort, printHostPort } from '../../../src/runtime/net/host-port.ts';
 
 describe('host:port', () => {
   it.for([

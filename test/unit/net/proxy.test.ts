@@ -1,8 +1,8 @@
 // The proxy that the environment defines for a host.
 import { describe, expect, it } from 'vitest';
-import { parseHostPort } from '../../../src/net/host-port.ts';
-import { proxyFor } from '../../../src/net/proxy.ts';
-import type { ProxyEnvironment } from '../../../src/net/proxy.ts';
+import { parseHostPort } from '../../../src/runtime/net/host-port.ts';
+import { proxyFor } from '../../../src/runtime/net/proxy.ts';
+import type { ProxyEnvironment } from '../../../src/runtime/net/proxy.ts';
 
 function proxyOf(address: string, environment: ProxyEnvironment): unknown {
   const place = parseHostPort(address);

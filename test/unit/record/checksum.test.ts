@@ -1,7 +1,7 @@
 // Checksums of bytes that never change are combined, not calculated again.
 import { crc32 } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { checksumOfFixed, checksumOfFixedFrom } from '../../../src/record/checksum.ts';
+import { checksumOfFixed, checksumOfFixedFrom } from '../../../src/storage/record/checksum.ts';
 
 const bytes = Uint8Array.from({ length: 200_003 }, (_, n) => (n * 7919) >>> 5);
 

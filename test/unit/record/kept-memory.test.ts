@@ -1,9 +1,9 @@
 // Bytes that stay for long keep no slab of Node's buffer pool alive, or their holder counts it.
 import { expect, it } from 'vitest';
-import { detached } from '../../../src/import-export/parquet/export-source.ts';
+import { detached } from '../../../src/tools/import-export/parquet/export-source.ts';
 import { RecentAppends } from '../../../src/jobs/projections/recent-appends.ts';
-import { decodeGroup, encodeGroup, GROUP_HEADER_BYTES, groupOfPages } from '../../../src/record/group.ts';
-import type { EncodedGroup } from '../../../src/record/group.ts';
+import { decodeGroup, encodeGroup, GROUP_HEADER_BYTES, groupOfPages } from '../../../src/storage/record/group.ts';
+import type { EncodedGroup } from '../../../src/storage/record/group.ts';
 import { RecentRows } from '../../../src/storage/cql/log/recent-rows.ts';
 import { proposed } from '../../support/events.ts';
 import { Decider } from '../../support/store/decided.ts';

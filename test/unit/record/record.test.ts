@@ -5,8 +5,8 @@ import { describe, expect, it } from 'vitest';
 import type { DecidedAppend } from '../../../src/domain/append.ts';
 import type { RecordedEvent } from '../../../src/domain/event.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { decodeGroup, encodeGroup } from '../../../src/record/group.ts';
-import { StoredRecord, verifyRecord } from '../../../src/record/record.ts';
+import { decodeGroup, encodeGroup } from '../../../src/storage/record/group.ts';
+import { StoredRecord, verifyRecord } from '../../../src/storage/record/record.ts';
 import { anyEvent, anyNumber } from '../../support/store/decided.ts';
 import { eventId, proposed } from '../../support/events.ts';
 

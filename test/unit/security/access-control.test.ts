@@ -7,8 +7,8 @@ import type { StreamRead } from '../../../src/pipeline/event-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
 import type { CallerCredentials } from '../../../src/security/caller.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
-import type { Store } from '../../../src/ports/store.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import type { Store } from '../../../src/storage/ports/store.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 
 const { signal } = new AbortController();
 const READ: StreamRead = {

@@ -1,10 +1,10 @@
 // What roles and ACLs allow.
 import { describe, expect, it } from 'vitest';
 import type { StreamAcl } from '../../../src/domain/removal/metadata-document.ts';
-import { mayManage, mayTouch, NEEDS } from '../../../src/security/decide.ts';
-import type { Rights } from '../../../src/security/decide.ts';
+import { mayManage, mayTouch, NEEDS } from '../../../src/domain/access/decide.ts';
+import type { Rights } from '../../../src/domain/access/decide.ts';
 import { AccessDirectory } from '../../../src/security/directory.ts';
-import type { StoredGrant } from '../../../src/security/role.ts';
+import type { StoredGrant } from '../../../src/domain/access/role.ts';
 
 const NO_LISTS: StreamAcl = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
 

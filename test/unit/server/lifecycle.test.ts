@@ -1,7 +1,7 @@
 // RocksDB may not close without disk space. A member must still get to its new copy.
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runUntilSignal } from '../../../src/server/lifecycle.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 const NEVER = new Promise<never>(() => undefined);

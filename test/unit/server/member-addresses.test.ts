@@ -1,8 +1,8 @@
 // The addresses that a member may announce, by its settings and its certificate.
 import type { PeerCertificate } from 'node:tls';
 import { expect, it } from 'vitest';
-import { loadSettings } from '../../../src/config/load-settings.ts';
-import { KEY_USAGES } from '../../../src/net/tls/tls-parameters.ts';
+import { loadSettings } from '../../../src/runtime/config/load-settings.ts';
+import { KEY_USAGES } from '../../../src/runtime/net/tls/tls-parameters.ts';
 import { memberAddresses } from '../../../src/server/member-addresses.ts';
 
 const LISTED = 'a.shop.test:4002';

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import type { LeaderContact } from '../../../src/server/leader-contact.ts';
 import { Readiness, START_MILLIS } from '../../../src/server/readiness.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 it.each([

@@ -1,6 +1,6 @@
 // The number of workers follows from cores and memory, and their memory is part of the plan.
 import { describe, expect, it } from 'vitest';
-import { loadSettings } from '../../../src/config/load-settings.ts';
+import { loadSettings } from '../../../src/runtime/config/load-settings.ts';
 import { availableCores } from '../../../src/server/resources/available.ts';
 import { planMemory, WORKER_BYTES } from '../../../src/server/resources/memory-plan.ts';
 import { countWorkers } from '../../../src/server/worker-plan.ts';

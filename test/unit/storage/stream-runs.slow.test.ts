@@ -22,10 +22,10 @@ import {
 } from '../../../src/storage/state/keys.ts';
 import { BULK_LIMITS, MERGE_STEP_KEYS, StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
 import { encodeHead, encodeLocation } from '../../../src/storage/state/values.ts';
-import { joinGroup } from '../../../src/record/group.ts';
-import type { StoredRecord } from '../../../src/record/record.ts';
-import { recordsIn, RemovedRange, stubOf } from '../../../src/record/removed-records.ts';
-import type { PageItem } from '../../../src/record/removed-records.ts';
+import { joinGroup } from '../../../src/storage/record/group.ts';
+import type { StoredRecord } from '../../../src/storage/record/record.ts';
+import { recordsIn, RemovedRange, stubOf } from '../../../src/storage/record/removed-records.ts';
+import type { PageItem } from '../../../src/storage/record/removed-records.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { History } from '../../support/backup/histories.ts';
 import { runs as cases } from '../../support/runs.ts';

@@ -11,10 +11,10 @@ import {
   REASONS_MAX,
   REMINDER_MILLIS,
   taskFailures,
-} from '../../../src/telemetry/keep-trying.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
-import type { LogFields } from '../../../src/telemetry/logger.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
+} from '../../../src/runtime/telemetry/keep-trying.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
+import type { LogFields } from '../../../src/runtime/telemetry/logger.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { settle } from '../../support/store/controlled-store.ts';
 

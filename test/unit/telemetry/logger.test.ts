@@ -1,8 +1,8 @@
 // Log lines: one JSON object for machines, or one short line for people.
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../../src/domain/errors.ts';
-import { createPinoLogger, prettyLine } from '../../../src/telemetry/pino-logger.ts';
-import type { LogLevel } from '../../../src/telemetry/logger.ts';
+import { createPinoLogger, prettyLine } from '../../../src/runtime/telemetry/pino-logger.ts';
+import type { LogLevel } from '../../../src/runtime/telemetry/logger.ts';
 
 function capture(level: LogLevel, format: 'json' | 'pretty' = 'json') {
   const lines: string[] = [];

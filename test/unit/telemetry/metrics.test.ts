@@ -1,8 +1,8 @@
 // Observations appear in the text format of Prometheus, under the documented names.
 import { describe, expect, it } from 'vitest';
-import { createCallMetrics } from '../../../src/telemetry/metrics/call-metrics.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
-import { createPipelineMetrics } from '../../../src/telemetry/metrics/pipeline-metrics.ts';
+import { createCallMetrics } from '../../../src/runtime/telemetry/metrics/call-metrics.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
+import { createPipelineMetrics } from '../../../src/runtime/telemetry/metrics/pipeline-metrics.ts';
 
 describe('metrics', () => {
   it('count calls by method and code, with durations and calls in flight', async () => {

@@ -1,8 +1,8 @@
 // Warnings that clients or other members can trigger at any rate.
 import { describe, expect, it } from 'vitest';
-import { QUIET_MILLIS, RepeatedWarnings } from '../../../src/telemetry/repeated-warnings.ts';
-import type { LogFields } from '../../../src/telemetry/logger.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { QUIET_MILLIS, RepeatedWarnings } from '../../../src/runtime/telemetry/repeated-warnings.ts';
+import type { LogFields } from '../../../src/runtime/telemetry/logger.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 
 describe('repeated warnings', () => {

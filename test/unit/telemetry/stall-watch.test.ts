@@ -1,11 +1,16 @@
 // Stalls of the event loop are counted and logged with their cause.
 import { expect, it, onTestFinished } from 'vitest';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
-import { silentLogger } from '../../../src/telemetry/logger.ts';
-import type { LogFields } from '../../../src/telemetry/logger.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
-import { QUIET_MILLIS } from '../../../src/telemetry/repeated-warnings.ts';
-import { LONG_STALL_MILLIS, SAMPLE_MILLIS, STALL_MILLIS, watchStalls } from '../../../src/telemetry/stall-watch.ts';
+import { silentLogger } from '../../../src/runtime/telemetry/logger.ts';
+import type { LogFields } from '../../../src/runtime/telemetry/logger.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
+import { QUIET_MILLIS } from '../../../src/runtime/telemetry/repeated-warnings.ts';
+import {
+  LONG_STALL_MILLIS,
+  SAMPLE_MILLIS,
+  STALL_MILLIS,
+  watchStalls,
+} from '../../../src/runtime/telemetry/stall-watch.ts';
 
 function watched() {
   const total = { now: 0, running: 0, queued: 0, collecting: 0 };

@@ -1,9 +1,9 @@
 // The last hour of a member: its values, and its bound.
 import { expect, it } from 'vitest';
-import type { ClusterStatus } from '../../../src/ports/cluster-admin.ts';
-import { createCallMetrics } from '../../../src/telemetry/metrics/call-metrics.ts';
-import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
-import { createPipelineMetrics } from '../../../src/telemetry/metrics/pipeline-metrics.ts';
+import type { ClusterStatus } from '../../../src/storage/ports/cluster-admin.ts';
+import { createCallMetrics } from '../../../src/runtime/telemetry/metrics/call-metrics.ts';
+import { MetricsRegistry } from '../../../src/runtime/telemetry/metrics/metrics-registry.ts';
+import { createPipelineMetrics } from '../../../src/runtime/telemetry/metrics/pipeline-metrics.ts';
 import { History } from '../../../src/web/history.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 

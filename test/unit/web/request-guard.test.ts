@@ -1,7 +1,7 @@
 // Which machines, host names and origins reach the HTTP API, with which settings.
 import { describe, expect, it } from 'vitest';
-import { loadSettings } from '../../../src/config/load-settings.ts';
-import type { Settings } from '../../../src/config/settings.ts';
+import { loadSettings } from '../../../src/runtime/config/load-settings.ts';
+import type { Settings } from '../../../src/runtime/config/settings.ts';
 import { pageAddress, webHostOf, webPolicy, webWarning } from '../../../src/server/web-policy.ts';
 import { guardRequest } from '../../../src/web/request-guard.ts';
 

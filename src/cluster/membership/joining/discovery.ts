@@ -11,7 +11,7 @@ import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
-import type { MemberInfo } from '../../../ports/cluster-admin.ts';
+import type { MemberInfo } from '../../../storage/ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Beginning } from '../../member-options.ts';
 import type { DiscoveryService, Introduced, Peer, Transport, TransportSelf } from '../../transport.ts';

@@ -13,7 +13,7 @@ import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
-import type { LogFields, Logger } from '../../../telemetry/logger.ts';
+import type { LogFields, Logger } from '../../../runtime/telemetry/logger.ts';
 import type { Beginning } from '../../member-options.ts';
 import type { Transport } from '../../transport.ts';
 import { ANSWER_MILLIS } from '../../transport.ts';

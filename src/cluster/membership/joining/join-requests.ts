@@ -6,7 +6,7 @@
 import { StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
-import type { MemberInfo } from '../../../ports/cluster-admin.ts';
+import type { MemberInfo } from '../../../storage/ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { JoinService, Transport } from '../../transport.ts';
 import { ANSWER_MILLIS } from '../../transport.ts';

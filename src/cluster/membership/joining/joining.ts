@@ -11,7 +11,7 @@ import type { ServerClock } from '../../../lib/checked-clock.ts';
 import { doubtMicros, latestMicros } from '../../../lib/checked-clock.ts';
 import { ConfChangeType } from '../../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../../rollback-detection/peer-records.ts';
-import type { InvitationToken, MemberInfo } from '../../../ports/cluster-admin.ts';
+import type { InvitationToken, MemberInfo } from '../../../storage/ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Leadership } from '../../leadership/leadership.ts';
 import type { Invitation } from '../cluster-secrets.ts';

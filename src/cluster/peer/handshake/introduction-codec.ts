@@ -2,7 +2,7 @@
  * Encodes and decodes introductions. Received ones are validated, because they are shown to people,
  * stored on disk, and used as addresses to connect to.
  */
-import type { MemberInfo } from '../../../ports/cluster-admin.ts';
+import type { MemberInfo } from '../../../storage/ports/cluster-admin.ts';
 import type { Introduction } from '../../membership/member.ts';
 import { FIRST_LEVEL } from '../../../domain/feature-level.ts';
 import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';

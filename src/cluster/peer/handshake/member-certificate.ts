@@ -8,8 +8,8 @@
  */
 import type { PeerCertificate } from 'node:tls';
 import { checkServerIdentity } from 'node:tls';
-import { alternativeNames } from '../../../net/tls/alternative-names.ts';
-import { KEY_USAGES } from '../../../net/tls/tls-parameters.ts';
+import { alternativeNames } from '../../../runtime/net/tls/alternative-names.ts';
+import { KEY_USAGES } from '../../../runtime/net/tls/tls-parameters.ts';
 
 /**
  * Returns why a member must not use this certificate, or null when it may. The authority has

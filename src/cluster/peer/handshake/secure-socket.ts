@@ -8,10 +8,10 @@ import { connect, createServer } from 'node:tls';
 import type { SecureContextOptions, Server, TLSSocket } from 'node:tls';
 import { StoreError } from '../../../domain/errors.ts';
 import { withSubcode } from '../../../domain/subcode.ts';
-import { failedHandshake } from '../../../net/tls/failed-handshake.ts';
-import { MEMBER_TLS_PARAMETERS } from '../../../net/tls/tls-parameters.ts';
-import type { TlsMaterial, TlsSource } from '../../../net/tls/tls-source.ts';
-import { trustAnchors } from '../../../net/tls/trust-anchors.ts';
+import { failedHandshake } from '../../../runtime/net/tls/failed-handshake.ts';
+import { MEMBER_TLS_PARAMETERS } from '../../../runtime/net/tls/tls-parameters.ts';
+import type { TlsMaterial, TlsSource } from '../../../runtime/net/tls/tls-source.ts';
+import { trustAnchors } from '../../../runtime/net/tls/trust-anchors.ts';
 import { HANDSHAKE_MILLIS } from '../limits.ts';
 import { certificateProblem } from './member-certificate.ts';
 

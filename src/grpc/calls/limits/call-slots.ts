@@ -1,14 +1,14 @@
 /**
  * Counts calls, and decides whether there is a slot for another. The number of slots is bounded,
  * and one connection never gets all of them. The rule is the one by which addresses share the
- * slots for connections (`src/net/connection-slots.ts`). It does not apply to addresses here,
- * because many clients may share one.
+ * slots for connections (`src/runtime/net/connection-slots.ts`). It does not apply to addresses
+ * here, because many clients may share one.
  *
  * A few connections could still take all slots together, and streaming calls may keep them
  * forever. So the last slots are reserved for calls with a single response, and for connections
  * that have hardly any calls.
  */
-import { SHARE_OF_FREE } from '../../../net/connection-slots.ts';
+import { SHARE_OF_FREE } from '../../../runtime/net/connection-slots.ts';
 
 /** Whose calls they are: the HTTP/2 session of a connection, or the address of a new one. */
 export type CallSource = object | string;

@@ -22,7 +22,7 @@ import { NO_STREAM_REVISION, readExpectedVersion } from '../values/expected-vers
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
-import { readStreamName } from '../values/stream-name.ts';
+import { readStreamName } from '../../../wire/kurrent/stream-name.ts';
 import { readProposedEvent } from './proposed-event.ts';
 import { runAppend } from './run-append.ts';
 import type { AppendOutcome } from './run-append.ts';

@@ -11,7 +11,7 @@ import { isStoreError } from '../../../domain/errors.ts';
 import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import { defined } from '../../../lib/assert.ts';
-import { isView, SETTINGS } from '../../../security/default-acl.ts';
+import { isView, SETTINGS } from '../../../domain/access/default-acl.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { StoreParts } from '../parts.ts';
 

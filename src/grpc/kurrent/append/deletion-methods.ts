@@ -18,7 +18,7 @@ import { describeOption, readExpectedVersion } from '../values/expected-version.
 import type { StoreParts } from '../parts.ts';
 import { checkLeader, positionsOf } from '../parts.ts';
 import { twice, wirePosition } from '../values/position.ts';
-import { readStreamName } from '../values/stream-name.ts';
+import { readStreamName } from '../../../wire/kurrent/stream-name.ts';
 import { refuseDeleted, withDeletedRevision } from './deleted-streams.ts';
 import { refuseSystemName } from './stream-part.ts';
 

@@ -5,7 +5,7 @@ import type { ProposedEvent } from '../../../domain/event.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { AppendReq_ProposedMessage as ProposedMessage } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { REQUIRED_METADATA } from '../error-status.ts';
-import { readUuid } from '../values/uuid.ts';
+import { readUuid } from '../../../wire/kurrent/uuid.ts';
 
 const NO_TAGS: readonly string[] = [];
 

@@ -8,7 +8,7 @@ import type { ProposedEvent } from '../../../domain/event.ts';
 import { validateMetadataAppend, validateStreamAppend } from '../../../domain/validate/validate-append.ts';
 import { METADATA_EVENT_TYPE, subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateStreamId } from '../../../domain/validate/validate-text.ts';
-import { NEEDS } from '../../../security/decide.ts';
+import { NEEDS } from '../../../domain/access/decide.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { setsDefaultAcl } from './default-acl-append.ts';
 

@@ -9,7 +9,7 @@ import { isStoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { GroupsOf } from '../../access/groups-for-calls.ts';
 import type { DeliveryRefusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
-import { messageEvent } from '../../../record/wire-events.ts';
+import { messageEvent } from '../../../storage/record/wire-events.ts';
 import type { GuardedConsumer } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import { CONSUMERS_QUEUE } from '../../../jobs/consumer-groups/group-runner.ts';
 import type { CallContext } from '../../calls/call-context.ts';
@@ -32,12 +32,12 @@ import { warnOfUnsupportedStream, warnOfViewAsSource } from '../compatibility-wa
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { EventForm } from '../read/event-copier.ts';
 import { EventMessages } from '../read/event-messages.ts';
-import { readUuid } from '../values/uuid.ts';
+import { readUuid } from '../../../wire/kurrent/uuid.ts';
 import { groupName } from './find-group.ts';
 import { subscriptionDropped, tooManySubscribers } from './group-failures.ts';
 import { givenSettings } from './group-settings.ts';
-import { ALL, nameOf, readTarget } from './group-target.ts';
-import type { GroupTarget } from './group-target.ts';
+import { ALL, nameOf, readTarget } from '../../../wire/kurrent/group-target.ts';
+import type { GroupTarget } from '../../../wire/kurrent/group-target.ts';
 import { HeldEvents } from './held-events.ts';
 import type { Call } from '../../calls/call.ts';
 

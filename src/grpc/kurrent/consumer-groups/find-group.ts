@@ -3,8 +3,8 @@
  */
 import type { GuardedGroups } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import { groupNotFound } from './group-failures.ts';
-import { nameOf, targetOf } from './group-target.ts';
-import type { GroupTarget } from './group-target.ts';
+import { nameOf, targetOf } from '../../../wire/kurrent/group-target.ts';
+import type { GroupTarget } from '../../../wire/kurrent/group-target.ts';
 
 /**
  * Returns our name for the consumer group. Another client may have created it under a name without

@@ -2,8 +2,8 @@
  * The errors of persistent subscriptions. Clients compare some of the texts.
  */
 import { status as Code } from '@grpc/grpc-js';
-import { CompatibleError } from '../compatible-error.ts';
-import type { GroupTarget } from './group-target.ts';
+import { CompatibleError } from '../../../wire/kurrent/compatible-error.ts';
+import type { GroupTarget } from '../../../wire/kurrent/group-target.ts';
 
 function trailersOf({ stream, group }: GroupTarget): Readonly<Record<string, string>> {
   return { 'stream-name': stream, 'group-name': group };

@@ -8,7 +8,7 @@ import { printPosition, twice } from '../values/position.ts';
 import type { NamedPlace, Positions } from '../values/position.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { annotatedStart, givenSettings } from './group-settings.ts';
-import { ALL, targetOf } from './group-target.ts';
+import { ALL, targetOf } from '../../../wire/kurrent/group-target.ts';
 
 /** The percentiles of the extra statistics, by the names that clients look up. */
 const PERCENTILES = {

@@ -26,13 +26,13 @@ import { lastRevision } from '../append/run-append.ts';
 import { listNotLeader } from '../error-status.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { readStreamName } from '../values/stream-name.ts';
+import { readStreamName } from '../../../wire/kurrent/stream-name.ts';
 import { consumerMethod } from './consumer-call.ts';
 import { groupName } from './find-group.ts';
 import { groupNotFound } from './group-failures.ts';
 import { subscriptionInfo } from './group-info.ts';
 import { readCreate, readUpdate, redefinition, startAt } from './group-requests.ts';
-import { ALL, nameOf, readTarget, targetOf } from './group-target.ts';
+import { ALL, nameOf, readTarget, targetOf } from '../../../wire/kurrent/group-target.ts';
 
 const NO_FIELDS = new Uint8Array(0);
 const noFields = (): Uint8Array => NO_FIELDS;

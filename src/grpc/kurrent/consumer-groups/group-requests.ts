@@ -19,14 +19,14 @@ import { readPosition, twice } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { readIndex } from '../read/indexes.ts';
-import { readFilter } from '../read/read-filter.ts';
-import { readStreamName } from '../values/stream-name.ts';
+import { readFilter } from '../../../wire/kurrent/read-filter.ts';
+import { readStreamName } from '../../../wire/kurrent/stream-name.ts';
 import { ownNumber, printFirst, startInEffect } from './group-info.ts';
 import type { FirstPlace } from './group-info.ts';
 import { givenSettings, readSettings, toGroupSettings, withGivenStart, writeAnnotation } from './group-settings.ts';
 import type { PersistentSettings } from './group-settings.ts';
-import { ALL, checkTarget, nameOf } from './group-target.ts';
-import type { GroupTarget } from './group-target.ts';
+import { ALL, checkTarget, nameOf } from '../../../wire/kurrent/group-target.ts';
+import type { GroupTarget } from '../../../wire/kurrent/group-target.ts';
 
 type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'];
 

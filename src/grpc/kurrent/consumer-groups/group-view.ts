@@ -11,7 +11,7 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import type { DefinitionReader, GuardedGroups } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import { settledUntil } from '../../../jobs/consumer-groups/dispatch/checkpoint.ts';
-import { messageEvent } from '../../../record/wire-events.ts';
+import { messageEvent } from '../../../storage/record/wire-events.ts';
 import { isStartEvent, readCheckpoint } from '../../../jobs/consumer-groups/state/checkpoint-event.ts';
 import type { StoredDefinition } from '../../../jobs/consumer-groups/state/stored-group.ts';
 import { lastEvent } from '../../../pipeline/read/stream-reads.ts';
@@ -22,8 +22,8 @@ import type { ListedEvent } from '../read/event-messages.ts';
 import { BINARY_TYPE, JSON_TYPE } from '../read/event-copier.ts';
 import { ownNumber, printPlace } from './group-info.ts';
 import { givenSettings } from './group-settings.ts';
-import { ALL, nameOf, targetOf } from './group-target.ts';
-import type { GroupTarget } from './group-target.ts';
+import { ALL, nameOf, targetOf } from '../../../wire/kurrent/group-target.ts';
+import type { GroupTarget } from '../../../wire/kurrent/group-target.ts';
 
 /** The names of all views begin with this. */
 export const VIEW_PREFIX = '$persistentsubscription-';

@@ -3,7 +3,7 @@
  * without the caller's rights, which the view checks. Links are resolved with them.
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
-import { wireEvents } from '../../../record/wire-events.ts';
+import { wireEvents } from '../../../storage/record/wire-events.ts';
 import { isNotFound, lastEvent } from '../../../pipeline/read/stream-reads.ts';
 import type { EventBatch, StreamRead, SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
 import { positionsOf } from '../parts.ts';
@@ -12,7 +12,7 @@ import type { Answers } from '../read/event-answers.ts';
 import { EventMessages } from '../read/event-messages.ts';
 import type { ListedEvent } from '../read/event-messages.ts';
 import type { ReadRequest } from '../read/read-request.ts';
-import { writeStreamName } from '../values/stream-name.ts';
+import { writeStreamName } from '../../../wire/kurrent/stream-name.ts';
 import { timestampOf } from '../values/ticks.ts';
 import { openView } from './group-view.ts';
 import type { GroupView, ViewParts } from './group-view.ts';

@@ -12,7 +12,7 @@ import { ChecksFailed } from '../../../domain/stream-checks.ts';
 import { APPEND_BYTES_LIMIT, EVENT_BYTES_LIMIT } from '../../../domain/validate/validate-append.ts';
 import { countText, invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { ErrorStatus } from '../../calls/identified-call.ts';
-import { parseHostPort } from '../../../net/host-port.ts';
+import { parseHostPort } from '../../../runtime/net/host-port.ts';
 import { clip } from '../../../wire/error-details.ts';
 import { Status } from '../../../wire/gen/google/rpc/status.ts';
 import {

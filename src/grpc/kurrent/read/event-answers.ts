@@ -5,7 +5,7 @@ import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
 import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { POSITION, STREAM_ID } from '../../../lib/protobuf/event-fields.ts';
-import { readEvent } from '../../../record/read-event.ts';
+import { readEvent } from '../../../storage/record/read-event.ts';
 import { ReadResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { MessageBuffer } from '../message-buffer.ts';
 import type { Positions } from '../values/position.ts';

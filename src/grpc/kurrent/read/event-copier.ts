@@ -8,7 +8,7 @@ import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { fieldLength } from '../../../lib/protobuf/write-fields.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import * as stored from '../../../lib/protobuf/event-fields.ts';
-import { readEvent, readSourcePosition } from '../../../record/read-event.ts';
+import { readEvent, readSourcePosition } from '../../../storage/record/read-event.ts';
 import { MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
 import type { Positions } from '../values/position.ts';
 import { ticks } from '../values/ticks.ts';

@@ -7,7 +7,7 @@ import { limits } from '../../../domain/limits.ts';
 import { fieldLength } from '../../../lib/protobuf/write-fields.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
-import { encodeRecordedEvent } from '../../../record/write-event.ts';
+import { encodeRecordedEvent } from '../../../storage/record/write-event.ts';
 import { MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
 import { EventCopier } from './event-copier.ts';
 import type { EventForm } from './event-copier.ts';

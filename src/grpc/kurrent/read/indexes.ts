@@ -18,7 +18,7 @@ import { onAbort } from '../../../lib/flow/abort.ts';
 import type { EventBatch, SubscriptionMessage } from '../../../pipeline/event-pipeline.ts';
 import { BatchFilter } from '../../../pipeline/search/batch-filter.ts';
 import type { ReadReq_Options_FilterOptions as FilterOptions } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { CompatibleError } from '../compatible-error.ts';
+import { CompatibleError } from '../../../wire/kurrent/compatible-error.ts';
 import type { StoreParts } from '../parts.ts';
 
 const PATH = 'options.filter';

@@ -9,7 +9,7 @@ import { validateStreamId } from '../../../domain/validate/validate-text.ts';
 import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { CallerPipeline, EventBatch, ReadConsistency } from '../../../pipeline/event-pipeline.ts';
-import { asBuffer, readUtf8 } from '../../../record/utf8.ts';
+import { asBuffer, readUtf8 } from '../../../storage/record/utf8.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 
 /** A number of 64 bits has a sign and 19 digits, and `@` follows it. */

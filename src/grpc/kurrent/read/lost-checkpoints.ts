@@ -9,7 +9,7 @@ import { status as Code } from '@grpc/grpc-js';
 import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import type { SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
 import { headRevision } from '../append/run-append.ts';
-import { CompatibleError } from '../compatible-error.ts';
+import { CompatibleError } from '../../../wire/kurrent/compatible-error.ts';
 import type { StoreParts } from '../parts.ts';
 
 /** Beyond these limits, the oldest entries are forgotten. */

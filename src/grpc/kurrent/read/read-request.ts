@@ -9,10 +9,10 @@ import type { ReadReq_Options as Options } from '../../../wire/gen/bigint/kurren
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { readPosition, twice } from '../values/position.ts';
 import type { NamedPlace } from '../values/position.ts';
-import { readStreamName } from '../values/stream-name.ts';
+import { readStreamName } from '../../../wire/kurrent/stream-name.ts';
 import { readIndex } from './indexes.ts';
 import type { Index } from './indexes.ts';
-import { readFilter } from './read-filter.ts';
+import { readFilter } from '../../../wire/kurrent/read-filter.ts';
 import { readDerivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { EventForm } from './event-copier.ts';
 

@@ -8,7 +8,7 @@
  */
 import { status as Code } from '@grpc/grpc-js';
 import type { ForkPoint } from '../../../domain/store-identity.ts';
-import { CompatibleError } from '../compatible-error.ts';
+import { CompatibleError } from '../../../wire/kurrent/compatible-error.ts';
 
 /** From our position `from` on, clients see positions that are higher by `shift` plus one. */
 interface Section {

@@ -17,7 +17,7 @@ import type { ForkPoint } from '../../../domain/store-identity.ts';
 import { isSystemEvent } from '../../../domain/system-events.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { EventPipeline } from '../../../pipeline/event-pipeline.ts';
-import { CompatibleError } from '../compatible-error.ts';
+import { CompatibleError } from '../../../wire/kurrent/compatible-error.ts';
 import { Numbering } from './numbering.ts';
 
 /** A position in the form of the protocol's messages. */

@@ -12,7 +12,7 @@ import type { ComposedPipeline } from '../../../pipeline/create-pipeline.ts';
 import { newestTime } from '../../../pipeline/store-time.ts';
 import { beginsDoubt, DOUBT_STREAM } from '../../../pipeline/system/doubt-marks.ts';
 import { appendTimeEvent } from '../../../pipeline/system/time-events.ts';
-import type { StoreReads } from '../../../ports/store-reads.ts';
+import type { StoreReads } from '../../../storage/ports/store-reads.ts';
 import type { SourceParts } from '../feed/event-source.ts';
 
 /** What is needed to decide which events are due. */

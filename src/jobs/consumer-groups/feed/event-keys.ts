@@ -8,8 +8,8 @@ import { hash } from 'node:crypto';
 import { isByCorrelation } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import { decodeObject } from '../../../lib/text/raw-members.ts';
-import type { EventSummary } from '../../../record/event-summaries.ts';
-import { readEvent } from '../../../record/read-event.ts';
+import type { EventSummary } from '../../../storage/record/event-summaries.ts';
+import { readEvent } from '../../../storage/record/read-event.ts';
 
 const HASHED = /^\$#[\w-]{16}$/u;
 /** Erased events whose key is remembered. One that is forgotten may be delivered again. */

@@ -16,8 +16,8 @@ import type {
   Visibility,
 } from '../../../pipeline/event-pipeline.ts';
 import type { ComposedPipeline } from '../../../pipeline/create-pipeline.ts';
-import { readSummaries } from '../../../record/event-summaries.ts';
-import type { EventSummary } from '../../../record/event-summaries.ts';
+import { readSummaries } from '../../../storage/record/event-summaries.ts';
+import type { EventSummary } from '../../../storage/record/event-summaries.ts';
 import { NO_PLACE } from '../dispatch/checkpoint.ts';
 import type { FeedEvent } from '../dispatch/entry.ts';
 import type { Postponed } from '../dispatch/postponed-keys.ts';

@@ -4,10 +4,10 @@
  * removes, so that is looked up before each delivery.
  */
 import { SCHEDULE_STREAMS } from '../../../domain/consumer-group.ts';
-import type { Store } from '../../../ports/store.ts';
-import { affectedBy } from '../../../record/stored-append.ts';
+import type { Store } from '../../../storage/ports/store.ts';
+import { affectedBy } from '../../../storage/record/stored-append.ts';
 import type { Dispatched } from '../dispatch/delivery.ts';
-import { messageEvent } from '../../../record/wire-events.ts';
+import { messageEvent } from '../../../storage/record/wire-events.ts';
 
 /** Called with the ids of streams. Must not throw. */
 export type RemovalListener = (streamIds: readonly string[]) => void;

@@ -5,7 +5,7 @@
 import type { StreamAppend } from '../../../domain/append.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import { defined } from '../../../lib/assert.ts';
-import { messageEvent } from '../../../record/wire-events.ts';
+import { messageEvent } from '../../../storage/record/wire-events.ts';
 import { EventSource } from '../feed/event-source.ts';
 import { startPlace } from '../feed/start-place.ts';
 import type { GroupParts } from '../group-runner.ts';

@@ -6,7 +6,7 @@
 import { DEFAULT_GROUP_SETTINGS } from '../../../domain/consumer-group.ts';
 import type { DueAt } from '../../../domain/due-at.ts';
 import type { Visibility } from '../../../pipeline/event-pipeline.ts';
-import { messageEvent } from '../../../record/wire-events.ts';
+import { messageEvent } from '../../../storage/record/wire-events.ts';
 import type { MissedEvents } from '../delay/missed-events.ts';
 import type { Postponed } from '../dispatch/postponed-keys.ts';
 import type { EventKeys } from '../feed/event-keys.ts';

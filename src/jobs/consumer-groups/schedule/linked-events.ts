@@ -1,7 +1,7 @@
 /**
  * Reads the events that links name.
  */
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import type { StoredAppend } from '../../../storage/record/stored-append.ts';
 import type { SourcePipeline } from '../feed/event-source.ts';
 
 /** One event of an append. It is valid only until the next part is asked for. */

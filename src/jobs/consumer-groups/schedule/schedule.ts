@@ -11,7 +11,7 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { compileFilter, matchesFilter } from '../../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../../domain/query/compiled-filter.ts';
 import { defined } from '../../../lib/assert.ts';
-import { messageEvent } from '../../../record/wire-events.ts';
+import { messageEvent } from '../../../storage/record/wire-events.ts';
 import { MissedEvents } from '../delay/missed-events.ts';
 import { checkpointAt, settledUntil } from '../dispatch/checkpoint.ts';
 import type { MissedCounts } from '../dispatch/checkpoint.ts';

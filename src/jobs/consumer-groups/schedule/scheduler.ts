@@ -5,7 +5,7 @@
 import { isStoreError } from '../../../domain/errors.ts';
 import { delay } from '../../../lib/clock.ts';
 import { waitAtMost, withAnySignal } from '../../../lib/flow/deadline.ts';
-import { keepTrying } from '../../../telemetry/keep-trying.ts';
+import { keepTrying } from '../../../runtime/telemetry/keep-trying.ts';
 import type { DueRange } from '../delay/due-status.ts';
 import { GroupMemory } from '../group-memory.ts';
 import type { GroupParts } from '../group-runner.ts';

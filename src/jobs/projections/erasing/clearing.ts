@@ -17,8 +17,8 @@ import {
   withTruncation,
 } from '../../../domain/removal/stream-metadata.ts';
 import { decodeObject } from '../../../lib/text/raw-members.ts';
-import type { StoreReads } from '../../../ports/store-reads.ts';
-import { eventsOf } from '../../../record/stored-append.ts';
+import type { StoreReads } from '../../../storage/ports/store-reads.ts';
+import { eventsOf } from '../../../storage/record/stored-append.ts';
 import { jsonEvent } from '../../job-events.ts';
 import {
   ancestorsOf,

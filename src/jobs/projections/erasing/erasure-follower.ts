@@ -9,7 +9,7 @@
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { isSystemStream } from '../../../domain/removal/stream-metadata.ts';
 import { LINEAGE_STREAM } from '../../../domain/store-identity.ts';
-import type { StoreReads } from '../../../ports/store-reads.ts';
+import type { StoreReads } from '../../../storage/ports/store-reads.ts';
 import { eraseResults, erasurePart, originOf } from './clearing.ts';
 import type { Feed } from '../feed.ts';
 import type { Cause } from '../output.ts';

@@ -7,9 +7,9 @@
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
-import type { Store } from '../../../ports/store.ts';
-import { keepTrying } from '../../../telemetry/keep-trying.ts';
-import type { Logger } from '../../../telemetry/logger.ts';
+import type { Store } from '../../../storage/ports/store.ts';
+import { keepTrying } from '../../../runtime/telemetry/keep-trying.ts';
+import type { Logger } from '../../../runtime/telemetry/logger.ts';
 import { Progress } from '../progress.ts';
 import type { WriteParts } from '../progress.ts';
 import type { Checkpoint, Definition, StoredProjection } from '../records.ts';

@@ -9,7 +9,7 @@ import type { RemovedOutput } from '../../../domain/removal/erasure-advice.ts';
 import { decodeErasure, rangesWithout, withoutRanges } from '../../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../../domain/removal/erasure.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
-import type { StoreReads } from '../../../ports/store-reads.ts';
+import type { StoreReads } from '../../../storage/ports/store-reads.ts';
 import { jsonEvent } from '../../job-events.ts';
 import { ANY, jsonOf } from '../records.ts';
 import { erasuresIn, streamChunks } from '../store-events.ts';

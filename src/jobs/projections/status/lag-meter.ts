@@ -6,7 +6,7 @@
  */
 import type { ProjectionGauges } from '../../../domain/server-projection.ts';
 import { waitAtMost } from '../../../lib/flow/deadline.ts';
-import { FailureLog } from '../../../telemetry/keep-trying.ts';
+import { FailureLog } from '../../../runtime/telemetry/keep-trying.ts';
 import type { RunnerParts } from '../runner-parts.ts';
 import type { Runner } from '../runner.ts';
 import { statusInMemory, lagOf } from './status.ts';

@@ -4,7 +4,7 @@
  */
 import { invalidArgument, validateCount } from '../../../domain/validate/validate-text.ts';
 import { MiB } from '../../../lib/sizes.ts';
-import type { StoreReads } from '../../../ports/store-reads.ts';
+import type { StoreReads } from '../../../storage/ports/store-reads.ts';
 import type { Runner } from '../runner.ts';
 import { stateIn } from '../states.ts';
 import { newestEvent } from '../store-events.ts';

@@ -3,7 +3,7 @@
  */
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { metadataStreamOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../../../ports/store-reads.ts';
+import type { StoreReads } from '../../../storage/ports/store-reads.ts';
 import type { Runner } from '../runner.ts';
 import type { ScriptDefinition } from '../sandbox/script.ts';
 import { SYSTEM_SCRIPTS } from '../sandbox/system-scripts.ts';

@@ -7,7 +7,7 @@
 import type { AppendCondition } from '../../../domain/append.ts';
 import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import { namesFields } from '../../../domain/query/query.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import type { StoredAppend } from '../../../storage/record/stored-append.ts';
 
 /** The most hidden streams that one condition remembers. */
 const HIDDEN_MAX = 64;

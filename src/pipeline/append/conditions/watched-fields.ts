@@ -12,7 +12,7 @@ import { JsonPaths } from '../../../domain/query/json-paths.ts';
 import { FIELD_SOURCES, fieldsOf } from '../../../domain/query/query.ts';
 import type { FieldSource, Query } from '../../../domain/query/query.ts';
 import { KiB, MiB } from '../../../lib/sizes.ts';
-import { readUtf8 } from '../../../record/utf8.ts';
+import { readUtf8 } from '../../../storage/record/utf8.ts';
 
 /** The keys of one source may have this many characters. Beyond that, they are all dropped. */
 const KEY_CHARACTERS_MAX = 32 * KiB;

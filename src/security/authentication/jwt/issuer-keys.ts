@@ -13,7 +13,7 @@ import type { CancelTimer, Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
-import type { Logger } from '../../../telemetry/logger.ts';
+import type { Logger } from '../../../runtime/telemetry/logger.ts';
 import type { KeySource } from './key-source.ts';
 
 /** The interval between two reads. */

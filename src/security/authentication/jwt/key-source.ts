@@ -9,10 +9,10 @@ import http from 'node:http';
 import https from 'node:https';
 import * as z from 'zod';
 import { secretText } from '../../../lib/text/secret-text.ts';
-import { certificatesOf } from '../../../net/tls/pem.ts';
-import { systemAuthorities } from '../../../net/tls/system-authorities.ts';
-import { trustAnchors } from '../../../net/tls/trust-anchors.ts';
-import { isTrustedUrl, isWebUrl } from '../../../net/web-url.ts';
+import { certificatesOf } from '../../../runtime/net/tls/pem.ts';
+import { systemAuthorities } from '../../../runtime/net/tls/system-authorities.ts';
+import { trustAnchors } from '../../../runtime/net/tls/trust-anchors.ts';
+import { isTrustedUrl, isWebUrl } from '../../../runtime/net/web-url.ts';
 
 /** Reads a JSON Web Key Set, as text. Rejects when that fails. */
 export type KeySource = (signal: AbortSignal) => Promise<string>;

@@ -10,7 +10,7 @@ import type { CheckProblem, CheckProgress, CheckReport } from '../../check/check
 import { checkState } from '../../check/check-state.ts';
 import type { StateReport } from '../../check/check-state.ts';
 import { ProblemList } from '../../check/problem-list.ts';
-import { withoutAdvice } from '../../../record/corruption.ts';
+import { withoutAdvice } from '../../record/corruption.ts';
 import { EventState } from '../../state/event-state.ts';
 import { metaKeys } from '../../state/keys.ts';
 import { encodePosition } from '../../state/values.ts';

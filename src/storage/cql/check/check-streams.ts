@@ -10,7 +10,7 @@ import { checkStreamIndex, eachChunk } from '../../check/check-entries.ts';
 import type { EntriesCheck } from '../../check/check-entries.ts';
 import type { ProblemList } from '../../check/problem-list.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
-import { RemovedRange } from '../../../record/removed-records.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
 import { mayLack } from '../../state/forgotten-records.ts';
 import { kindRange, readStreamHeadKey, streamIndexKey } from '../../state/keys.ts';
 import { itemWith } from '../../state/state-view.ts';

@@ -3,7 +3,7 @@
  */
 import type { KeyValue, KeyValueEntry, ScanOptions } from '../../key-value/key-value.ts';
 import { OverlayKeyValue } from '../../key-value/overlay-key-value.ts';
-import { StoredRecord } from '../../../record/record.ts';
+import { StoredRecord } from '../../record/record.ts';
 import { keyKinds, keyText, pageKey, positionOfKey, tagKey, typeKey } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';
 import { currentItems } from '../../state/state-view.ts';

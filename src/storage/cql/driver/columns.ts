@@ -1,8 +1,8 @@
 /**
  * Reads values of rows. The database may hold anything, so types and ranges are checked.
  */
-import { corruption } from '../../../record/corruption.ts';
-import { asBuffer } from '../../../record/utf8.ts';
+import { corruption } from '../../record/corruption.ts';
+import { asBuffer } from '../../record/utf8.ts';
 import type { Row } from './cql-connection.ts';
 
 /** A bigint column as a safe integer. Throws STORAGE_CORRUPT. */

@@ -2,7 +2,7 @@
  * The table of chunks in a CQL database. Each chunk is a partition, and is only written with a
  * condition.
  */
-import { asBuffer } from '../../../record/utf8.ts';
+import { asBuffer } from '../../record/utf8.ts';
 import type { ChunkLocation, LogTable } from '../log/log-table.ts';
 import { bytesIn, numberIn, textIn } from './columns.ts';
 import type { CqlConnection, Row, Statement } from './cql-connection.ts';

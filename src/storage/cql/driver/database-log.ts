@@ -1,7 +1,7 @@
 /**
  * The log's table in a CQL database.
  */
-import { asBuffer } from '../../../record/utf8.ts';
+import { asBuffer } from '../../record/utf8.ts';
 import type { LogCondition, LogRow, LogTable, LogTail, RowRange, RowRewrite, TailChange } from '../log/log-table.ts';
 import { IN_VALUES_MAX } from './cql-connection.ts';
 import type { CqlConnection, Row, Statement } from './cql-connection.ts';

@@ -7,7 +7,7 @@
  * a late write nor a deposed leader can remove a newer message.
  */
 import { randomInt } from 'node:crypto';
-import type { Mailbox } from '../../../ports/replicated-node.ts';
+import type { Mailbox } from '../../ports/replicated-node.ts';
 import { numberIn, textIn } from './columns.ts';
 import type { CqlConnection, Row } from './cql-connection.ts';
 import { readNodes } from './read-range.ts';

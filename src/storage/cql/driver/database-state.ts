@@ -2,7 +2,7 @@
  * The table of the state in a CQL database. A statement costs far more than a row in it, so one
  * statement takes all rows of a partition, or a few small partitions.
  */
-import { asBuffer } from '../../../record/utf8.ts';
+import { asBuffer } from '../../record/utf8.ts';
 import { keyText } from '../../state/keys.ts';
 import type { FoundRow, Layout, PartRange, RowChange, RowLocation, StateTable } from '../state-table.ts';
 import { IN_VALUES_MAX } from './cql-connection.ts';

@@ -9,7 +9,7 @@
  * Lookups that find nothing pay for reading the tree, step by step. A takeover therefore waits for
  * nothing, and a store that seldom misses a key seldom reads the tree.
  */
-import { hashText } from '../../../record/event-id-hash.ts';
+import { hashText } from '../../record/event-id-hash.ts';
 import { keyAfter, keyText } from '../../state/keys.ts';
 import { idTreeOf } from './layout.ts';
 import { linkedChild } from './spill-tree.ts';

@@ -5,7 +5,7 @@
  * All calls reject like `ask`. Any of their rows may have been written then. After a failed
  * {@link KeyWriter.put}, only a new writer may continue, with the same keys.
  */
-import { checksum } from '../../../record/checksum.ts';
+import { checksum } from '../../record/checksum.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyKinds, keyText, positionOfKey } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';

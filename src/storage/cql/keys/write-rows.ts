@@ -3,7 +3,7 @@
  * separately, so a large write also completes on a database that is slow or loses some statements.
  */
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
-import { asBuffer } from '../../../record/utf8.ts';
+import { asBuffer } from '../../record/utf8.ts';
 import type { RowChange } from '../state-table.ts';
 import type { AskedTable } from './spill-tree.ts';
 

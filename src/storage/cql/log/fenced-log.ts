@@ -17,8 +17,8 @@
  */
 import { StoreError } from '../../../domain/errors.ts';
 import { assert } from '../../../lib/assert.ts';
-import { corruption } from '../../../record/corruption.ts';
-import type { CommitOutcome } from '../../../ports/store.ts';
+import { corruption } from '../../record/corruption.ts';
+import type { CommitOutcome } from '../../ports/store.ts';
 import { bucketOf, bucketEnd, newestTail } from './buckets.ts';
 import type { LogChunk, LogRow, LogTable, LogTail } from './log-table.ts';
 import { isOfGroup } from './row-version.ts';

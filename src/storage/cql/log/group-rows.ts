@@ -4,10 +4,10 @@
  */
 import { defined } from '../../../lib/assert.ts';
 import { KiB } from '../../../lib/sizes.ts';
-import { corruption } from '../../../record/corruption.ts';
-import { groupOfPages } from '../../../record/group.ts';
-import type { EncodedGroup, ItemGroup } from '../../../record/group.ts';
-import { INLINE_PAGE_BYTES, pagesOf } from '../../../record/page.ts';
+import { corruption } from '../../record/corruption.ts';
+import { groupOfPages } from '../../record/group.ts';
+import type { EncodedGroup, ItemGroup } from '../../record/group.ts';
+import { INLINE_PAGE_BYTES, pagesOf } from '../../record/page.ts';
 import type { RowGroup } from './fenced-log.ts';
 import type { ChunkLocation, LogChunk, LogRow, LogTable } from './log-table.ts';
 

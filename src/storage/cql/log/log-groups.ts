@@ -1,8 +1,8 @@
 /**
  * Reads the groups of the log in order, as their leaders committed them.
  */
-import type { EncodedGroup } from '../../../record/group.ts';
-import { corruption } from '../../../record/corruption.ts';
+import type { EncodedGroup } from '../../record/group.ts';
+import { corruption } from '../../record/corruption.ts';
 import { groupsOf } from './group-rows.ts';
 import type { LogPages } from './log-pages.ts';
 import type { LogRow, LogTable } from './log-table.ts';

@@ -4,7 +4,7 @@
  *
  * The leader rewrites pages meanwhile, so memory may have an older version than the database.
  */
-import { isDamage } from '../../../record/corruption.ts';
+import { isDamage } from '../../record/corruption.ts';
 import { bucketOf } from './buckets.ts';
 import { pageBytes } from './group-rows.ts';
 import type { LogRow, LogTable } from './log-table.ts';

@@ -5,7 +5,7 @@
  */
 import { StoreError } from '../../../domain/errors.ts';
 import { readU32, writeU32 } from '../../../lib/big-endian.ts';
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import { keyKinds } from '../../state/keys.ts';
 
 const VERSION = 1;

@@ -10,7 +10,7 @@
  */
 import * as z from 'zod';
 import { decodeObject } from '../../../lib/text/raw-members.ts';
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import { writeU64 } from '../../../lib/big-endian.ts';
 import type { FencedLog, RowGroup } from '../log/fenced-log.ts';
 import type { PartRange, StateTable } from '../state-table.ts';

@@ -3,7 +3,7 @@
  * of the stream index whose records are gone.
  */
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
-import { RemovedRange } from '../../../record/removed-records.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
 import { streamIndexKey } from '../../state/keys.ts';
 import { itemWith } from '../../state/state-view.ts';
 import type { StateView } from '../../state/state-view.ts';

@@ -14,7 +14,7 @@ import { notServing } from '../../../domain/errors.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
 import { writeU32 } from '../../../lib/big-endian.ts';
-import { RECORD_LENGTH_SIZE } from '../../../record/group.ts';
+import { RECORD_LENGTH_SIZE } from '../../record/group.ts';
 import type { Garbage } from '../../state/garbage.ts';
 import { keyKinds, keyText, kindRange, metaKeys, positionOfKey, readStreamIndexKey } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';

@@ -9,9 +9,9 @@
 import { reclaimableBelow } from '../../../domain/removal/archive-checkpoint.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
-import type { Logger } from '../../../telemetry/logger.ts';
-import { isDamage } from '../../../record/corruption.ts';
-import { keepTrying } from '../../../telemetry/keep-trying.ts';
+import type { Logger } from '../../../runtime/telemetry/logger.ts';
+import { isDamage } from '../../record/corruption.ts';
+import { keepTrying } from '../../../runtime/telemetry/keep-trying.ts';
 import { IndexBuilder, RUN_SHAPE } from '../../indexes/index-builder.ts';
 import type { RunShape } from '../../indexes/index-builder.ts';
 import { ChunkSweep } from '../../migrations/chunk-sweep.ts';

@@ -1,7 +1,7 @@
 /**
  * What erasing and reclaiming need of the term in which they run. Types only.
  */
-import type { CommitOutcome } from '../../../ports/store.ts';
+import type { CommitOutcome } from '../../ports/store.ts';
 import type { CqlTables } from '../control-table.ts';
 import type { CqlReader } from '../cql-reader.ts';
 import type { FencedLog } from '../log/fenced-log.ts';

@@ -4,8 +4,8 @@
  */
 import { defined } from '../../../lib/assert.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
-import type { CommitOutcome } from '../../../ports/store.ts';
-import { INLINE_PAGE_BYTES } from '../../../record/page.ts';
+import type { CommitOutcome } from '../../ports/store.ts';
+import { INLINE_PAGE_BYTES } from '../../record/page.ts';
 import { CHUNKS_AT_ONCE } from '../log/fenced-log.ts';
 import { chunksOf } from '../log/group-rows.ts';
 import type { ChunkedPage } from '../log/group-rows.ts';

@@ -4,7 +4,7 @@
  * The stamp of a write is a counter at the start of the value. If the time were the stamp, one
  * wrong clock would block all later writes. Of concurrent writes, any may win.
  */
-import type { ClockNote } from '../../../ports/replicated-node.ts';
+import type { ClockNote } from '../../ports/replicated-node.ts';
 import type { RowLocation, StateTable } from '../state-table.ts';
 
 /** No key of the event state begins with this byte. */

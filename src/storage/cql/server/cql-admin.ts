@@ -8,7 +8,7 @@ import { featuresAbove } from '../../../domain/feature-level.ts';
 import { BUILD_VERSION } from '../../../lib/build-info.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import type { ServerClock } from '../../../lib/checked-clock.ts';
-import { watchStatus } from '../../../ports/watch-status.ts';
+import { watchStatus } from '../../ports/watch-status.ts';
 import { ReclaimForecast } from '../../reclaim/reclaim-forecast.ts';
 import type { NodeRecord } from '../control-table.ts';
 import type {
@@ -17,7 +17,7 @@ import type {
   ErasureStatus,
   LeaderHint,
   MemberStatus,
-} from '../../../ports/cluster-admin.ts';
+} from '../../ports/cluster-admin.ts';
 import type { CqlStore } from './cql-store.ts';
 import type { Election } from './election.ts';
 import { STALE_LEASES } from './freshness.ts';

@@ -9,7 +9,7 @@ import { ConditionWaiters } from '../../../lib/flow/condition-waiters.ts';
 import type { ControlTable, NodeRecord, StoreRecord } from '../control-table.ts';
 import { askWithin, untilAnswered } from '../until-answered.ts';
 import type { Retries } from '../until-answered.ts';
-import type { LeaderHint } from '../../../ports/cluster-admin.ts';
+import type { LeaderHint } from '../../ports/cluster-admin.ts';
 import { HistoryWatch } from './history-watch.ts';
 
 /** What a node claims to show when it no longer serves reads. */

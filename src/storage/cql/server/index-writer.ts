@@ -14,8 +14,8 @@ import type { StateTable } from '../state-table.ts';
 import type { Ask } from '../until-answered.ts';
 import { writeProgress } from '../progress.ts';
 import type { EventState } from '../../state/event-state.ts';
-import type { EncodedGroup } from '../../../record/group.ts';
-import type { StoredRecord } from '../../../record/record.ts';
+import type { EncodedGroup } from '../../record/group.ts';
+import type { StoredRecord } from '../../record/record.ts';
 
 /**
  * Commits wait while the index backlog is at this limit. This bounds how long a linearizable read

@@ -26,9 +26,9 @@ import type { Ask, Retries } from '../until-answered.ts';
 import { EventState } from '../../state/event-state.ts';
 import { needsFormat6 } from '../../state/state-meta.ts';
 import type { IndexShape } from '../../state/event-id-index/index-shape.ts';
-import type { EncodedGroup } from '../../../record/group.ts';
-import type { CommitOutcome, StoreTail } from '../../../ports/store.ts';
-import type { StoredRecord } from '../../../record/record.ts';
+import type { EncodedGroup } from '../../record/group.ts';
+import type { CommitOutcome, StoreTail } from '../../ports/store.ts';
+import type { StoredRecord } from '../../record/record.ts';
 import { IndexWriter } from './index-writer.ts';
 
 /**

@@ -2,7 +2,7 @@
  * Shows the log on this node: to its readers, in the order of positions, and to its subscribers.
  * Events are shown only when their indexes are complete, regardless of which node wrote them.
  */
-import type { AppliedListener } from '../../../ports/store-reads.ts';
+import type { AppliedListener } from '../../ports/store-reads.ts';
 import { newestTail } from '../log/buckets.ts';
 import type { CqlTables } from '../control-table.ts';
 import type { FollowedState } from '../followed-state.ts';
@@ -11,8 +11,8 @@ import type { LogPages } from '../log/log-pages.ts';
 import { readProgress } from '../progress.ts';
 import { readErased } from '../removal/notes.ts';
 import type { Ask } from '../until-answered.ts';
-import { isDamage } from '../../../record/corruption.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
+import { isDamage } from '../../record/corruption.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 
 export interface FollowerParts {
   readonly tables: CqlTables;

@@ -4,11 +4,11 @@
 import { randomInt } from 'node:crypto';
 import { systemClock } from '../../../lib/clock.ts';
 import { CheckedClock } from '../../../lib/checked-clock.ts';
-import { silentLogger } from '../../../telemetry/logger.ts';
+import { silentLogger } from '../../../runtime/telemetry/logger.ts';
 import type { CqlTables } from '../control-table.ts';
 import { failWithDatabaseAdvice } from '../database-damage.ts';
 import { INLINE_BYTES_MAX } from '../log/group-rows.ts';
-import type { ReplicatedNode } from '../../../ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../ports/replicated-node.ts';
 import { clockNoteIn } from './clock-note.ts';
 import { CqlAdmin } from './cql-admin.ts';
 import { openCqlStore } from './open-cql-store.ts';

@@ -5,7 +5,7 @@
  * written without a copy. An encoder therefore serves one write at a time, and its chunks are valid
  * until the next `begin`.
  */
-import { checksum, checksumOfFixed } from '../../../record/checksum.ts';
+import { checksum, checksumOfFixed } from '../../record/checksum.ts';
 import { FLAG_BATCH_END, FLAG_MARK, FRAME_FIELD, FRAME_HEADER_BYTES, frameBytes, writeFrameHeader } from './frame.ts';
 import { payloadLength } from './payload-size.ts';
 import type { SegmentHeader } from './segment-header.ts';

@@ -6,7 +6,7 @@
  * `durableBefore` d proves that all frames below d were durable before it was written. Layout:
  * src/storage/FORMAT.md, section "Segment log".
  */
-import { checksum } from '../../../record/checksum.ts';
+import { checksum } from '../../record/checksum.ts';
 
 export const FRAME_HEADER_BYTES = 24;
 export const FRAME_ALIGNMENT = 8;

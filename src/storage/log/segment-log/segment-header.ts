@@ -8,7 +8,7 @@
  * Layout: src/storage/FORMAT.md, section "Segment log".
  */
 import { StoreError } from '../../../domain/errors.ts';
-import { checksum } from '../../../record/checksum.ts';
+import { checksum } from '../../record/checksum.ts';
 import { corrupt } from './damage.ts';
 
 /** Version of the segment format that this code writes. Newer versions are refused. */

@@ -5,7 +5,7 @@
  * is above the first unreadable frame, the log is damaged. Without such proof, the bytes come from
  * writes that were never synced and whose sectors reached the disk in any order.
  */
-import { checksum } from '../../../record/checksum.ts';
+import { checksum } from '../../record/checksum.ts';
 import type { Frame } from './frame.ts';
 import { FRAME_ALIGNMENT, FRAME_FIELD, FRAME_HEADER_BYTES, readFrameHeader } from './frame.ts';
 import type { SegmentFile } from './segment-file.ts';

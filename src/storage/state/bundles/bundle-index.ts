@@ -7,7 +7,7 @@
  * erasure must find them all.
  */
 import { assert } from '../../../lib/assert.ts';
-import { hashNumbers } from '../../../record/event-id-hash.ts';
+import { hashNumbers } from '../../record/event-id-hash.ts';
 import { windowOf } from './bundle.ts';
 import type { BundlePlace } from './bundle.ts';
 

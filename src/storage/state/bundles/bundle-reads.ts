@@ -3,9 +3,9 @@
  */
 import { Buffer } from 'node:buffer';
 import { freeIfOwn } from '../../../lib/free-buffer.ts';
-import type { EncodedEvents } from '../../../ports/store-reads.ts';
-import type { StoredRecord } from '../../../record/record.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import type { EncodedEvents } from '../../ports/store-reads.ts';
+import type { StoredRecord } from '../../record/record.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import type { EventCache, FillBudget } from '../cache/event-cache.ts';
 import type { BudgetedPages } from '../load/budgeted-pages.ts';
 import type { FoundStream, Revisions } from '../state-view.ts';

@@ -7,8 +7,8 @@ import { Buffer } from 'node:buffer';
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import { readU32, readU64, writeU32, writeU64 } from '../../../lib/big-endian.ts';
 import { KiB } from '../../../lib/sizes.ts';
-import { eventsStartAt, StoredRecord } from '../../../record/record.ts';
-import { streamPartAt } from '../../../record/removed-records.ts';
+import { eventsStartAt, StoredRecord } from '../../record/record.ts';
+import { streamPartAt } from '../../record/removed-records.ts';
 
 /** The records of a bundle begin in one window of revisions, so a read knows where to look. */
 export const WINDOW_REVISIONS = 128;

@@ -4,7 +4,7 @@
  * src/storage/FORMAT.md, "Bundles".
  */
 import { Buffer } from 'node:buffer';
-import { checksum } from '../../../record/checksum.ts';
+import { checksum } from '../../record/checksum.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { metaKeys } from '../keys.ts';
 import type { BundleDirectory } from './bundle-files.ts';

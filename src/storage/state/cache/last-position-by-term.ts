@@ -4,8 +4,8 @@
  *
  * Invariant: the position is never too low. A hash collision only makes it higher.
  */
-import { hashText } from '../../../record/event-id-hash.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import { hashText } from '../../record/event-id-hash.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { addFacts } from '../index-terms.ts';
 
 /**

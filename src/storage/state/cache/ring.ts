@@ -8,7 +8,7 @@
 import { defined } from '../../../lib/assert.ts';
 import { readU32, writeU32 } from '../../../lib/big-endian.ts';
 import { freeBuffer } from '../../../lib/free-buffer.ts';
-import { RECORD_LENGTH_SIZE } from '../../../record/group.ts';
+import { RECORD_LENGTH_SIZE } from '../../record/group.ts';
 
 /** The part of the ring that is overwritten next. */
 const OLD_PART = 1 / 4;

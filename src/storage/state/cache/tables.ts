@@ -3,7 +3,7 @@
  * and may mistake one key for another, so their answers are only hints.
  */
 import { freeBuffer } from '../../../lib/free-buffer.ts';
-import { hashNumbers } from '../../../record/event-id-hash.ts';
+import { hashNumbers } from '../../record/event-id-hash.ts';
 
 /** The fingerprints of a bucket fill one line of the processor's cache. */
 const BUCKET_SLOTS = 16;

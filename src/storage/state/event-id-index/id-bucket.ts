@@ -4,7 +4,7 @@
  * src/storage/FORMAT.md, "Event id index".
  */
 import { readU32, writeU32 } from '../../../lib/big-endian.ts';
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 
 export const ENTRY_BYTES = 12;
 

@@ -9,7 +9,7 @@
  */
 import { assert } from '../../../lib/assert.ts';
 import { readU64, writeU64 } from '../../../lib/big-endian.ts';
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { RunRange } from './run-ranges.ts';
 
 export interface IndexShape {

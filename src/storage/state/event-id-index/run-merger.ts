@@ -5,7 +5,7 @@
  * Empty runs have no buckets, because all their events are forgotten. Any number of them is merged
  * at once, without a read.
  */
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { eventIdBucketKey } from '../keys.ts';
 import { checkedBucket, mergeBuckets } from './id-bucket.ts';

@@ -6,7 +6,7 @@
  * load drops its pages as soon as it finds that they are too large for it.
  */
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
-import { INLINE_PAGE_BYTES } from '../../../record/page.ts';
+import { INLINE_PAGE_BYTES } from '../../record/page.ts';
 import type { KeyValueEntry, KeyValueReader, ScanOptions } from '../../key-value/key-value.ts';
 import { keyKinds } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';

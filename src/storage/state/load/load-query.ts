@@ -6,10 +6,10 @@
  */
 import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import type { Query, QueryItem } from '../../../domain/query/query.ts';
-import { fitsIntoLoad, isShortQuery, LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
-import type { ReadDirection } from '../../../ports/store-reads.ts';
-import { hashText } from '../../../record/event-id-hash.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import { fitsIntoLoad, isShortQuery, LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
+import type { ReadDirection } from '../../ports/store-reads.ts';
+import { hashText } from '../../record/event-id-hash.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import type { RecentKeys } from '../cache/tables.ts';
 import { typeKey } from '../keys.ts';
 import { IndexSource, rankOf, UnionSource } from '../read/page-source.ts';

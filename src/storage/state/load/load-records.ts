@@ -7,12 +7,12 @@
  * null: the reads in `../read` tell them apart.
  */
 import { freeBuffer } from '../../../lib/free-buffer.ts';
-import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
-import type { EncodedEvents } from '../../../ports/store-reads.ts';
-import { itemOfPage, isPageAt } from '../../../record/page.ts';
-import type { StoredRecord } from '../../../record/record.ts';
-import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
-import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
+import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
+import type { EncodedEvents } from '../../ports/store-reads.ts';
+import { itemOfPage, isPageAt } from '../../record/page.ts';
+import type { StoredRecord } from '../../record/record.ts';
+import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem, StreamItem } from '../../record/removed-records.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import type { BundleReads } from '../bundles/bundle-reads.ts';
 import type { FillBudget, EventCache, PageList } from '../cache/event-cache.ts';

@@ -8,9 +8,9 @@ import { Buffer } from 'node:buffer';
 import type { Query } from '../../../domain/query/query.ts';
 import { readVarint, varintEnd } from '../../../lib/varint.ts';
 import { EVENT_TAG, ID, TAGS, TYPE } from '../../../lib/protobuf/event-fields.ts';
-import { recordsOfPage } from '../../../record/page.ts';
-import { eventsStartAt, RECORD_VERSION } from '../../../record/record.ts';
-import type { StoredRecord } from '../../../record/record.ts';
+import { recordsOfPage } from '../../record/page.ts';
+import { eventsStartAt, RECORD_VERSION } from '../../record/record.ts';
+import type { StoredRecord } from '../../record/record.ts';
 
 export class QueryPrefilter {
   readonly #hashes = new Set<number>();

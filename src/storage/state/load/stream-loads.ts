@@ -11,14 +11,9 @@ import { streamExists } from '../../../domain/removal/retention.ts';
 import type { Retention } from '../../../domain/removal/retention.ts';
 import { subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
-import {
-  LOAD_BYTES_MAX,
-  LOAD_EVENTS_MAX,
-  LONG_LOAD_BYTES_MAX,
-  LONG_LOAD_EVENTS_MAX,
-} from '../../../ports/store-reads.ts';
-import type { EncodedEvents, StreamLoad, StreamPart } from '../../../ports/store-reads.ts';
-import { recordsIn } from '../../../record/removed-records.ts';
+import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX, LONG_LOAD_BYTES_MAX, LONG_LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
+import type { EncodedEvents, StreamLoad, StreamPart } from '../../ports/store-reads.ts';
+import { recordsIn } from '../../record/removed-records.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import type { Erasures } from '../erasures.ts';
 import type { RecentHeads } from '../recent-heads.ts';

@@ -4,9 +4,9 @@
  *
  * Invariant: a range has only reclaimed events and system events, so it stays empty.
  */
-import type { ReadDirection } from '../../../ports/store-reads.ts';
-import { StoredRecord } from '../../../record/record.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
+import type { ReadDirection } from '../../ports/store-reads.ts';
+import { StoredRecord } from '../../record/record.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import type { StateView } from '../state-view.ts';
 import { readAllBackwards, readAllForwards } from './read-all.ts';
 

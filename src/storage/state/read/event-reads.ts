@@ -30,12 +30,12 @@ import type {
   StreamDocument,
   StreamSummary,
   WantedStreams,
-} from '../../../ports/store-reads.ts';
-import type { Page } from '../../../record/page.ts';
+} from '../../ports/store-reads.ts';
+import type { Page } from '../../record/page.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
-import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { BundleReads } from '../bundles/bundle-reads.ts';
 import type { Bundles } from '../bundles/bundles.ts';
 import { EventCache } from '../cache/event-cache.ts';

@@ -8,7 +8,7 @@
  * may be frequent in only one part of the store.
  */
 import type { QueryItem } from '../../../domain/query/query.ts';
-import type { ReadDirection } from '../../../ports/store-reads.ts';
+import type { ReadDirection } from '../../ports/store-reads.ts';
 import { typeKey } from '../keys.ts';
 import { IndexSource, UnionSource } from './page-source.ts';
 import type { IndexView, PageBatch, PageSource } from './page-source.ts';

@@ -1,7 +1,7 @@
 /**
  * Lists streams from their heads, in the byte order of their ids.
  */
-import type { StreamSummary } from '../../../ports/store-reads.ts';
+import type { StreamSummary } from '../../ports/store-reads.ts';
 import { keyAfter, prefixEnd, readStreamHeadKey, streamHeadKey } from '../keys.ts';
 import { decodeHead } from '../values.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';

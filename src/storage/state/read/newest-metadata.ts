@@ -2,9 +2,9 @@
  * Finds the newest event of a metadata stream. Reclaiming removes all others.
  */
 import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
-import { corruption } from '../../../record/corruption.ts';
-import { StoredRecord } from '../../../record/record.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import { corruption } from '../../record/corruption.ts';
+import { StoredRecord } from '../../record/record.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import type { EventCache } from '../cache/event-cache.ts';
 import { RecordLoader } from '../load/load-records.ts';
 import { readHeads, itemWith } from '../state-view.ts';

@@ -3,11 +3,11 @@
  * the second chunk on, the next one is fetched while the consumer processes it. Nothing in the
  * engine is held between chunks.
  */
-import type { ReadDirection } from '../../../ports/store-reads.ts';
+import type { ReadDirection } from '../../ports/store-reads.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyAfter, pageKey, positionOfKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { itemsInPages } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';

@@ -6,7 +6,7 @@
  * reading forwards, its negative when reading backwards. Memory is bounded: a source holds one
  * batch.
  */
-import type { ReadDirection } from '../../../ports/store-reads.ts';
+import type { ReadDirection } from '../../ports/store-reads.ts';
 import type { PageList } from '../cache/event-cache.ts';
 import { keyAfter, positionOfKey } from '../keys.ts';
 import type { StateView } from '../state-view.ts';

@@ -2,9 +2,9 @@
  * Finds the position for a point in time. Creation times never decrease with the position, so a
  * binary search over pages works: about thirty reads for a billion pages.
  */
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import { pageKey, positionOfKey } from '../keys.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { currentItems, itemWith } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
 

@@ -3,9 +3,9 @@
  * accounted for: it is in a record, in the stub of a removed one, or in a removed range. A gap is
  * reported as STORAGE_CORRUPT, never skipped.
  */
-import { corruption } from '../../../record/corruption.ts';
-import { RemovedRange } from '../../../record/removed-records.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
+import { corruption } from '../../record/corruption.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { pageChunks } from './page-chunks.ts';
 import { assertRemoved, pageWith } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';

@@ -3,7 +3,7 @@
  * own pages, because a scan fetches many pages at once.
  */
 import { defined } from '../../../lib/assert.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { pageKey, positionOfKey } from '../keys.ts';
 import { currentItems, itemWith } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';

@@ -5,11 +5,11 @@
  * have a small one. The share is not known in advance. So the read scans, and collects pages from
  * the index between two chunks. Once it has all pages, it reads only those.
  */
-import type { ReadDirection, StreamSummary, WantedStreams } from '../../../ports/store-reads.ts';
-import { StoredRecord } from '../../../record/record.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
+import type { ReadDirection, StreamSummary, WantedStreams } from '../../ports/store-reads.ts';
+import { StoredRecord } from '../../record/record.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import { keyAfter, streamIndexKey } from '../keys.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { decodeLocation } from '../values.ts';
 import { listStreams } from './list-streams.ts';
 import { rankOf } from './page-source.ts';

@@ -4,10 +4,10 @@
  * a match; `graveyar check` verifies that.
  */
 import type { Query } from '../../../domain/query/query.ts';
-import type { ReadDirection } from '../../../ports/store-reads.ts';
+import type { ReadDirection } from '../../ports/store-reads.ts';
 import { pageKey } from '../keys.ts';
-import { recordsIn } from '../../../record/removed-records.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
+import { recordsIn } from '../../record/removed-records.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import { bytesOf } from '../load/load-records.ts';
 import type { RecordLoader } from '../load/load-records.ts';
 import { QueryPrefilter } from '../load/query-prefilter.ts';

@@ -1,8 +1,8 @@
 /**
  * Reads what the state has for each position, without a gap, even while space is reclaimed.
  */
-import { withoutErased } from '../../../record/erase-events.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
+import { withoutErased } from '../../record/erase-events.ts';
+import type { PageItem } from '../../record/removed-records.ts';
 import type { ErasedForRead } from '../erasures.ts';
 import type { StateView } from '../state-view.ts';
 import { readAllForwards } from './read-all.ts';

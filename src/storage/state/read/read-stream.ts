@@ -7,14 +7,14 @@
  */
 import type { StreamHead } from '../../../domain/append.ts';
 import { limits } from '../../../domain/limits.ts';
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { mayLack } from '../forgotten-records.ts';
 import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
-import { StoredRecord } from '../../../record/record.ts';
-import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
-import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
+import { StoredRecord } from '../../record/record.ts';
+import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
+import type { PageItem, StreamItem } from '../../record/removed-records.ts';
 import { bytesOf } from '../load/load-records.ts';
 import type { RecordLoader } from '../load/load-records.ts';
 import { decodeLocation } from '../values.ts';

@@ -2,7 +2,7 @@
  * Finds the pages of a tag. In a state of format 1, index entries have the text of their tag, until
  * a background task has replaced them by entries with its hash. Meanwhile, both are read.
  */
-import type { ReadDirection } from '../../../ports/store-reads.ts';
+import type { ReadDirection } from '../../ports/store-reads.ts';
 import { tagKey, textTagKey } from '../keys.ts';
 import { IndexSource, unite } from './page-source.ts';
 import type { IndexView, PageBatch, PageSource } from './page-source.ts';

@@ -5,10 +5,10 @@
 import type { Losses } from '../../../domain/removal/erased-fields.ts';
 import { visibleFrom } from '../../../domain/removal/retention.ts';
 import type { Retention, VisibleFrom } from '../../../domain/removal/retention.ts';
-import { eraseEvents } from '../../../record/erase-events.ts';
-import { StoredRecord } from '../../../record/record.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
-import { TrimmedAppend } from '../../../record/trimmed-append.ts';
+import { eraseEvents } from '../../record/erase-events.ts';
+import { StoredRecord } from '../../record/record.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
+import { TrimmedAppend } from '../../record/trimmed-append.ts';
 import type { ErasedForRead } from '../erasures.ts';
 import { isInherited } from '../inherited.ts';
 

@@ -5,9 +5,9 @@
  */
 import { Buffer } from 'node:buffer';
 import { readU16, writeU16, writeU32, writeU64 } from '../../../lib/big-endian.ts';
-import type { Page } from '../../../record/page.ts';
-import { RECORD_HEADER_BYTES } from '../../../record/record.ts';
-import { RemovedRange } from '../../../record/removed-records.ts';
+import type { Page } from '../../record/page.ts';
+import { RECORD_HEADER_BYTES } from '../../record/record.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
 import { keyKinds } from '../keys.ts';
 import { HEAD_BYTES, LENGTH_BYTES } from './open-run.ts';
 import { INDEX_KEY_BYTES, PLACE_BYTES } from './pack.ts';

@@ -9,7 +9,7 @@
 import { Buffer } from 'node:buffer';
 import { assert, defined } from '../../../lib/assert.ts';
 import { readU16, readU32, readU64, writeU16 } from '../../../lib/big-endian.ts';
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import type { KeyValueEntry, ScanOptions } from '../../key-value/key-value.ts';
 import { keyKinds, keyText } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';

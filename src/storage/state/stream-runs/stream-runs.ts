@@ -12,7 +12,7 @@
 import { Buffer } from 'node:buffer';
 import { assert } from '../../../lib/assert.ts';
 import { readU32 } from '../../../lib/big-endian.ts';
-import { corruption } from '../../../record/corruption.ts';
+import { corruption } from '../../record/corruption.ts';
 import { FORMAT_WITHOUT_IMPORTS, readFormat, readMeta, writeFormat } from '../state-meta.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
 import { mergeEntries } from '../../key-value/merge-entries.ts';

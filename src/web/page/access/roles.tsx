@@ -3,7 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { parseGrant, printGrant } from '../../../security/grant-text.ts';
-import { ACTIONS } from '../../../security/role.ts';
+import { ACTIONS } from '../../../domain/access/role.ts';
 import { get } from '../core/api.ts';
 import type { RoleJson, UserJson } from '../core/shapes.ts';
 import { CommandButton } from '../parts/copy.tsx';

@@ -2,7 +2,7 @@
  * The valid tokens. A new one is shown once, and kept nowhere.
  */
 import type { VNode } from 'preact';
-import { parseDuration } from '../../../config/duration.ts';
+import { parseDuration } from '../../../runtime/config/duration.ts';
 import { send } from '../core/api.ts';
 import { link } from '../core/route.ts';
 import type { UserJson } from '../core/shapes.ts';

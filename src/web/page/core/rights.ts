@@ -12,11 +12,11 @@ import {
   mayTouchSource,
   mayUseProjection,
   NEEDS,
-} from '../../../security/decide.ts';
-import { EVERYBODY, USER_STREAMS } from '../../../security/default-acl.ts';
-import type { DefaultAcl } from '../../../security/default-acl.ts';
-import { ADMINISTRATOR } from '../../../security/role.ts';
-import type { ClusterAction, GroupAction, ProjectionAction } from '../../../security/role.ts';
+} from '../../../domain/access/decide.ts';
+import { EVERYBODY, USER_STREAMS } from '../../../domain/access/default-acl.ts';
+import type { DefaultAcl } from '../../../domain/access/default-acl.ts';
+import { ADMINISTRATOR } from '../../../domain/access/role.ts';
+import type { ClusterAction, GroupAction, ProjectionAction } from '../../../domain/access/role.ts';
 import type { FilterJson, Group, Me, MetadataJson } from './shapes.ts';
 
 const NO_LISTS = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };

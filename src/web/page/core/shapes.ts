@@ -6,7 +6,7 @@ import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { SearchFindings } from '../../../domain/query/search-findings.ts';
 import type { StreamAcl } from '../../../domain/removal/metadata-document.ts';
 import type { SnapshotProgress } from '../../../domain/stuck-member.ts';
-import type { StoredGrant } from '../../../security/role.ts';
+import type { StoredGrant } from '../../../domain/access/role.ts';
 
 export interface Me {
   readonly authentication: boolean;

@@ -2,13 +2,13 @@
  * The dialogs that create, change and delete a consumer group. The server validates the values.
  */
 import type { VNode } from 'preact';
-import { formatDuration, parseOffset } from '../../../config/duration.ts';
+import { formatDuration, parseOffset } from '../../../runtime/config/duration.ts';
 import { continuationText, waitsUntilDue } from '../../../domain/consumer-group.ts';
 import { dueAtNamed } from '../../../domain/due-at.ts';
 import { NEW_GROUP } from '../../../domain/parked-policy.ts';
 import type { GroupNumbers, GroupSettings } from '../../../domain/consumer-group.ts';
 import { counted } from '../../../lib/text/quantities.ts';
-import { isView } from '../../../security/default-acl.ts';
+import { isView } from '../../../domain/access/default-acl.ts';
 import { send } from '../core/api.ts';
 import { parseList, parseTime } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';

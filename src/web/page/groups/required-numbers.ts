@@ -1,7 +1,7 @@
 /**
  * Parses the numbers in the forms of consumer groups. Errors name the field by its label.
  */
-import { parseDuration } from '../../../config/duration.ts';
+import { parseDuration } from '../../../runtime/config/duration.ts';
 import { parseCount } from '../core/format.ts';
 
 /** Parses a whole number, which must be there. */

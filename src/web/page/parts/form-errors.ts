@@ -1,7 +1,7 @@
 /**
  * Puts the server's errors into the words of a form: its labels, and durations with units.
  */
-import { formatDuration } from '../../../config/duration.ts';
+import { formatDuration } from '../../../runtime/config/duration.ts';
 import { HttpApiError } from '../core/api.ts';
 
 /** Returns the message. An input is found if it has the name of its field in the API. */

@@ -3,7 +3,7 @@
  * metadata since the dialog was opened.
  */
 import type { VNode } from 'preact';
-import { formatDuration, parseDuration } from '../../../config/duration.ts';
+import { formatDuration, parseDuration } from '../../../runtime/config/duration.ts';
 import { send } from '../core/api.ts';
 import { listText, parseCount, parseList } from '../core/format.ts';
 import type { MetadataJson } from '../core/shapes.ts';

@@ -3,7 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { counted, describeDuration } from '../../../lib/text/quantities.ts';
-import { USER_STREAMS } from '../../../security/default-acl.ts';
+import { USER_STREAMS } from '../../../domain/access/default-acl.ts';
 import { HttpApiError } from '../core/api.ts';
 import { grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';

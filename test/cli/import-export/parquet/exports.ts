@@ -4,8 +4,8 @@
 import { hash } from 'node:crypto';
 import { globSync } from 'node:fs';
 import { expect, onTestFinished } from 'vitest';
-import { eventOf } from '../../../../src/import-export/parquet/columns.ts';
-import { readRows } from '../../../../src/import-export/parquet/parquet-file.ts';
+import { eventOf } from '../../../../src/tools/import-export/parquet/columns.ts';
+import { readRows } from '../../../../src/tools/import-export/parquet/parquet-file.ts';
 import type { GraveyarClient, ReadAllOptions } from '../../../../src/client/index.ts';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { runInProcess } from '../../../support/processes/in-process.ts';

@@ -18,7 +18,7 @@ import { lookupsOf } from '../../../../src/domain/query/lookup.ts';
 import { kurrentMethods } from '../../../../src/grpc/kurrent/methods.ts';
 import { readIndex } from '../../../../src/grpc/kurrent/read/indexes.ts';
 import { defined } from '../../../../src/lib/assert.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { fixedTls } from '../../../support/net/fixed-tls.ts';
 import { clusterCertificates } from '../../../support/processes/cluster-certificates.ts';
 import { startSecured } from '../../../support/security/secured-service.ts';

@@ -8,7 +8,7 @@ import {
   streamNameFilter,
 } from '@kurrent/kurrentdb-client';
 import { expect, it, onTestFinished } from 'vitest';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { compatibleService } from '../../../support/kurrent/compatible-service.ts';
 
 const first = jsonEvent({ type: 't', data: { n: 1 } });

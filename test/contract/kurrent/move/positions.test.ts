@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { comparePositions } from '../../../../src/domain/move/source-places.ts';
 import { Positions, twice } from '../../../../src/grpc/kurrent/values/position.ts';
 import type { MoveState } from '../../../../src/domain/move/record.ts';
-import { EMPTY_CHECKPOINT } from '../../../../src/import-export/from-store/move-checkpoint.ts';
+import { EMPTY_CHECKPOINT } from '../../../../src/tools/import-export/from-store/move-checkpoint.ts';
 import {
   BACKWARDS,
   idOf,

@@ -1,9 +1,9 @@
 // The record of a move: what it keeps, who may write it, and whom a move keeps out of the store.
 import { expect, it } from 'vitest';
-import { MoveRecord } from '../../../../src/import-export/from-store/move-record.ts';
+import { MoveRecord } from '../../../../src/tools/import-export/from-store/move-record.ts';
 import { kurrentMethods } from '../../../../src/grpc/kurrent/methods.ts';
 import { twice } from '../../../../src/grpc/kurrent/values/position.ts';
-import { EMPTY_CHECKPOINT } from '../../../../src/import-export/from-store/move-checkpoint.ts';
+import { EMPTY_CHECKPOINT } from '../../../../src/tools/import-export/from-store/move-checkpoint.ts';
 import { importEvent, inAll, moveInto, readerOf, SOURCE, SOURCE_TIME } from '../../../support/kurrent/moved-store.ts';
 import { login } from '../../../support/kurrent/raw-streams.ts';
 import { eventually } from '../../../support/eventually.ts';

@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
-import type { Issued } from '../../../../src/certificates/issue-certificate.ts';
+import type { Issued } from '../../../../src/runtime/certificates/issue-certificate.ts';
 import { LeaderConnections } from '../../../../src/grpc/calls/leader-connections.ts';
 import { systemClock } from '../../../../src/lib/clock.ts';
 import { server as startLeader } from '../../../support/grpc/elected-servers.ts';

@@ -1,7 +1,7 @@
 // Members whose disk was set back to an older state, or copied, are detected before they can do
 // harm.
 import { afterEach, describe, expect, it } from 'vitest';
-import type { ReplicatedNode } from '../../../../src/ports/replicated-node.ts';
+import type { ReplicatedNode } from '../../../../src/storage/ports/replicated-node.ts';
 import type { Entry } from '../../../../src/raft/messages.ts';
 import { EntryType, MessageType, newMessage, NO_DATA } from '../../../../src/raft/messages.ts';
 import { MemoryCluster, untilNotRefused } from '../../../support/cluster/memory-cluster.ts';

@@ -1,7 +1,7 @@
 // Members whose state or log cannot be opened: they stay up in quarantine, and the others go on.
 import { afterEach, describe, expect, it } from 'vitest';
 import { isStoreError, StoreError } from '../../../../src/domain/errors.ts';
-import { corruption } from '../../../../src/record/corruption.ts';
+import { corruption } from '../../../../src/storage/record/corruption.ts';
 import { MemoryCluster } from '../../../support/cluster/memory-cluster.ts';
 import type { MemoryDisk } from '../../../support/disk/memory-disk.ts';
 import { eventually } from '../../../support/eventually.ts';

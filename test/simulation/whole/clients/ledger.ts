@@ -7,7 +7,7 @@
  * revisions have no gaps; each event id occurs once in streams that are never deleted; `createdAt`
  * never decreases.
  */
-import type { StoredAppend } from '../../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 import { ensure } from '../../virtual/violation.ts';
 import { isPlain } from '../life/record.ts';
 import type { LifeRecord } from '../life/record.ts';

@@ -1,7 +1,7 @@
 /**
  * The history of what the clients of a run saw, and its comparison with the events of the members.
  */
-import type { Store } from '../../../../src/ports/store.ts';
+import type { Store } from '../../../../src/storage/ports/store.ts';
 import type { HistoryRecorder } from '../../../support/client/recording-client.ts';
 import { checkHistory } from '../../../support/history/check-history.ts';
 import type { HistoryLine, LogEvent } from '../../../support/history/history.ts';

@@ -5,7 +5,7 @@
 import { isStoreError } from '../../../../src/domain/errors.ts';
 import type { Dispatched } from '../../../../src/jobs/consumer-groups/dispatch/delivery.ts';
 import type { GroupConsumer } from '../../../../src/jobs/consumer-groups/group-consumer.ts';
-import { readEvent } from '../../../../src/record/read-event.ts';
+import { readEvent } from '../../../../src/storage/record/read-event.ts';
 import type { SeededRandom } from '../../../support/seeded-random.ts';
 import { machineAfter } from '../clients/client-call.ts';
 import type { WholeMachine } from '../machine.ts';

@@ -8,7 +8,7 @@
  */
 import { subjectOf } from '../../../../src/domain/removal/stream-metadata.ts';
 import { decodeObject } from '../../../../src/lib/text/raw-members.ts';
-import type { StoredAppend } from '../../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 import { eventId } from '../../../support/events.ts';
 import { LifeModel } from '../../../support/store/life-model.ts';
 import { applyStep } from '../../../support/store/life-steps.ts';

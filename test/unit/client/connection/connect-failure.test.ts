@@ -2,7 +2,7 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { connectFailure, deadlinePassed } from '../../../../src/client/connection/connect-failure.ts';
-import { SILENCE } from '../../../../src/net/dial.ts';
+import { SILENCE } from '../../../../src/runtime/net/dial.ts';
 
 const failed = (code: status, details: string): Error => Object.assign(new Error(details), { code, details });
 const late = (info: string): Error =>

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { refuseErasure } from '../../../../src/cluster/checks/erasure-check.ts';
 import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
-import type { QuarantineKind } from '../../../../src/ports/member-health.ts';
+import type { QuarantineKind } from '../../../../src/storage/ports/member-health.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';
 import type { Status } from '../../../../src/raft/status.ts';
 import { SOUND_REPORT } from '../../../support/cluster/member-report.ts';

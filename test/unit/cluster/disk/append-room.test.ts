@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
 import { AppendRoom } from '../../../../src/cluster/disk/append-room.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
-import type { DiskLevel } from '../../../../src/ports/member-health.ts';
+import type { DiskLevel } from '../../../../src/storage/ports/member-health.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';
 import type { Status } from '../../../../src/raft/status.ts';
 import { SOUND_REPORT } from '../../../support/cluster/member-report.ts';

@@ -2,7 +2,7 @@
 // limit.
 import { describe, expect, it } from 'vitest';
 import { defaultReserve, levelAt, limitsOf, writeBufferFor } from '../../../../src/cluster/disk/disk-limits.ts';
-import type { DiskLevel } from '../../../../src/ports/member-health.ts';
+import type { DiskLevel } from '../../../../src/storage/ports/member-health.ts';
 
 const MiB = 1024 * 1024;
 const GiB = 1024 * MiB;

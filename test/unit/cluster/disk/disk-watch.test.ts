@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { DiskWatch } from '../../../../src/cluster/disk/disk-watch.ts';
 import { ReserveFile } from '../../../../src/storage/files/directory/reserve-file.ts';
-import { SILENT_CLUSTER } from '../../../../src/telemetry/cluster-observer.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { SILENT_CLUSTER } from '../../../../src/runtime/telemetry/cluster-observer.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { MemoryFileSystem } from '../../../support/disk/memory-file-system.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { settle } from '../../../support/store/controlled-store.ts';

@@ -2,7 +2,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { SlowDisk } from '../../../../src/cluster/disk/slow-disk.ts';
 import { systemClock } from '../../../../src/lib/clock.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 function subject() {

@@ -6,7 +6,7 @@ import type { Entry, HardState } from '../../../../src/raft/messages.ts';
 import { NO_DATA } from '../../../../src/raft/messages.ts';
 import type { AppendTask } from '../../../../src/raft/ready.ts';
 import type { RaftLogStore } from '../../../../src/storage/log/raft-log/raft-log-store.ts';
-import { SILENT_CLUSTER } from '../../../../src/telemetry/cluster-observer.ts';
+import { SILENT_CLUSTER } from '../../../../src/runtime/telemetry/cluster-observer.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 function entry(index: number, term: number): Entry {

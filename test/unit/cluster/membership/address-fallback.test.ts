@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { MemberContacts, ROUND_MILLIS } from '../../../../src/cluster/rollback-detection/member-contacts.ts';
 import { useAddressFallback } from '../../../../src/cluster/membership/address-fallback.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 function subject() {

@@ -1,12 +1,12 @@
 // When the leader reports that a member has caught up and is healthy, on both sides of each limit.
 import { describe, expect, it } from 'vitest';
 import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
-import type { MemberStatus } from '../../../../src/ports/cluster-admin.ts';
+import type { MemberStatus } from '../../../../src/storage/ports/cluster-admin.ts';
 import type { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
 import { BEHIND_MAX, clusterStatus } from '../../../../src/cluster/membership/cluster-status.ts';
 import type { Quarantine } from '../../../../src/cluster/quarantine.ts';
-import type { QuarantineKind } from '../../../../src/ports/member-health.ts';
+import type { QuarantineKind } from '../../../../src/storage/ports/member-health.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';
 import { StateType } from '../../../../src/raft/ready.ts';
 import type { ProgressStatus, Status } from '../../../../src/raft/status.ts';

@@ -1,6 +1,6 @@
 // Which quarantined members may give up their data and join again by themselves.
 import { describe, expect, it } from 'vitest';
-import type { MemberStatus } from '../../../../src/ports/cluster-admin.ts';
+import type { MemberStatus } from '../../../../src/storage/ports/cluster-admin.ts';
 import { refusalToHeal } from '../../../../src/cluster/membership/healing.ts';
 
 function member(id: number, healthy: boolean, role: MemberStatus['role'] = 'voter'): MemberStatus {

@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 import { RaftAdmin } from '../../../../src/cluster/membership/raft-admin.ts';
 import type { RaftAdminParts } from '../../../../src/cluster/membership/raft-admin.ts';
 import { Quarantine } from '../../../../src/cluster/quarantine.ts';
-import type { QuarantineKind } from '../../../../src/ports/member-health.ts';
-import { SILENT_CLUSTER } from '../../../../src/telemetry/cluster-observer.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import type { QuarantineKind } from '../../../../src/storage/ports/member-health.ts';
+import { SILENT_CLUSTER } from '../../../../src/runtime/telemetry/cluster-observer.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 
 async function outcomeOf(kind: QuarantineKind | null): Promise<string> {
   const quarantine = new Quarantine({

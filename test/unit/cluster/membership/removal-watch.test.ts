@@ -4,9 +4,9 @@ import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configurati
 import type { Discovery } from '../../../../src/cluster/membership/joining/discovery.ts';
 import type { Introduction } from '../../../../src/cluster/membership/member.ts';
 import { RemovalWatch } from '../../../../src/cluster/membership/removal-watch.ts';
-import type { MemberInfo } from '../../../../src/ports/cluster-admin.ts';
+import type { MemberInfo } from '../../../../src/storage/ports/cluster-admin.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { stubDriver } from '../../../support/cluster/stub-driver.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 

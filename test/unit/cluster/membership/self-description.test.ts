@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
 import { SelfDescription } from '../../../../src/cluster/membership/self-description.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { stubDriver } from '../../../support/cluster/stub-driver.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 

@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { PeerLink, RESTART_MILLIS } from '../../../../src/cluster/peer/peer-link.ts';
 import { membershipRefused, notServing } from '../../../../src/domain/errors.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 /** Returns a function that lets time pass, fails once more, and gives the levels of all lines. */

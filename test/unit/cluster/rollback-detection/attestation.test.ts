@@ -9,7 +9,7 @@ import { PeerRecords } from '../../../../src/cluster/rollback-detection/peer-rec
 import { VotePermission } from '../../../../src/cluster/rollback-detection/vote-permission.ts';
 import type { Message } from '../../../../src/raft/messages.ts';
 import { MessageType, newMessage } from '../../../../src/raft/messages.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { SOUND_REPORT } from '../../../support/cluster/member-report.ts';
 
 const place = (term: number, index: number): EntryId => ({ term, index });

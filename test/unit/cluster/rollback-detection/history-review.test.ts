@@ -6,8 +6,8 @@ import { HistoryReview } from '../../../../src/cluster/rollback-detection/histor
 import type { HistoryReviewParts } from '../../../../src/cluster/rollback-detection/history-review.ts';
 import { Quarantine } from '../../../../src/cluster/quarantine.ts';
 import { EMPTY_CONF_STATE } from '../../../../src/raft/messages.ts';
-import { SILENT_CLUSTER } from '../../../../src/telemetry/cluster-observer.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { SILENT_CLUSTER } from '../../../../src/runtime/telemetry/cluster-observer.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { SOUND_REPORT } from '../../../support/cluster/member-report.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 

@@ -6,9 +6,9 @@ import { snapshotSource } from '../../../../src/cluster/snapshot/send-snapshot.t
 import { decide } from '../../../../src/domain/decide.ts';
 import { KEEP_ALL } from '../../../../src/domain/removal/retention.ts';
 import type { DecisionView } from '../../../../src/domain/decision-view.ts';
-import { checksum } from '../../../../src/record/checksum.ts';
+import { checksum } from '../../../../src/storage/record/checksum.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
-import { decodeGroup, encodeGroup } from '../../../../src/record/group.ts';
+import { decodeGroup, encodeGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { append, part, transaction } from '../../../support/events.ts';
 

@@ -5,10 +5,10 @@ import { afterLoss, withoutFields } from '../../../../src/domain/removal/erase-f
 import { addLoss, fieldNames } from '../../../../src/domain/removal/erased-fields.ts';
 import { fieldsNamed } from '../../../../src/domain/validate/validate-fields.ts';
 import type { Loss } from '../../../../src/domain/removal/erased-fields.ts';
-import { eraseEvents } from '../../../../src/record/erase-events.ts';
-import { encodeGroup } from '../../../../src/record/group.ts';
-import { verifyRecord } from '../../../../src/record/record.ts';
-import type { StoredRecord } from '../../../../src/record/record.ts';
+import { eraseEvents } from '../../../../src/storage/record/erase-events.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
+import { verifyRecord } from '../../../../src/storage/record/record.ts';
+import type { StoredRecord } from '../../../../src/storage/record/record.ts';
 import { isSame } from '../../../../src/storage/state/repeated-records.ts';
 import { proposed } from '../../../support/events.ts';
 import { nth } from '../../../support/nth.ts';

@@ -5,7 +5,7 @@ import { StoreError } from '../../../../src/domain/errors.ts';
 import { SharedLimitError } from '../../../../src/domain/shared-limit.ts';
 import { ClientTable } from '../../../../src/grpc/calls/clients/client-table.ts';
 import { UserLimits } from '../../../../src/security/user-limits.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 function scene() {

@@ -5,8 +5,8 @@ import { CallContext } from '../../../../src/grpc/calls/call-context.ts';
 import { startCall } from '../../../../src/grpc/calls/start-call.ts';
 import { FailureReporter } from '../../../../src/grpc/calls/failure-reporter.ts';
 import type { ServerCall } from '../../../../src/grpc/calls/server-call.ts';
-import { noCallObserver } from '../../../../src/telemetry/call-observer.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { noCallObserver } from '../../../../src/runtime/telemetry/call-observer.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import type { Call } from '../../../../src/grpc/calls/call.ts';
 

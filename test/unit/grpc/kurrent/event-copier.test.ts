@@ -4,9 +4,9 @@ import { expect, it } from 'vitest';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { EventMessages } from '../../../../src/grpc/kurrent/read/event-messages.ts';
 import { Positions, wirePosition } from '../../../../src/grpc/kurrent/values/position.ts';
-import { writeUuid } from '../../../../src/grpc/kurrent/values/uuid.ts';
+import { writeUuid } from '../../../../src/wire/kurrent/uuid.ts';
 import type { CallerPipeline } from '../../../../src/pipeline/event-pipeline.ts';
-import { eventLength, writeEvent } from '../../../../src/record/write-event.ts';
+import { eventLength, writeEvent } from '../../../../src/storage/record/write-event.ts';
 import { ReadResp as Delivery } from '../../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { ReadResp } from '../../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 

@@ -1,7 +1,7 @@
 // The states by which clients choose a member.
 import { expect, it } from 'vitest';
 import { clusterInfo } from '../../../../src/grpc/kurrent/gossip.ts';
-import type { ClusterAdmin } from '../../../../src/ports/cluster-admin.ts';
+import type { ClusterAdmin } from '../../../../src/storage/ports/cluster-admin.ts';
 import { ClusterInfo, MemberInfo_VNodeState as State } from '../../../../src/wire/gen/bigint/kurrent/v1/gossip.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 

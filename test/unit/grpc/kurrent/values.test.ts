@@ -5,9 +5,9 @@ import { describeVersion } from '../../../../src/domain/expected-version.ts';
 import { readExpectedVersion, versionNumber } from '../../../../src/grpc/kurrent/values/expected-version.ts';
 import { Numbering } from '../../../../src/grpc/kurrent/values/numbering.ts';
 import { Positions, readPosition, twice, wirePosition } from '../../../../src/grpc/kurrent/values/position.ts';
-import { readStreamName, writeStreamName } from '../../../../src/grpc/kurrent/values/stream-name.ts';
+import { readStreamName, writeStreamName } from '../../../../src/wire/kurrent/stream-name.ts';
 import { ticks } from '../../../../src/grpc/kurrent/values/ticks.ts';
-import { readUuid, writeUuid } from '../../../../src/grpc/kurrent/values/uuid.ts';
+import { readUuid, writeUuid } from '../../../../src/wire/kurrent/uuid.ts';
 import { anyText } from '../../../support/texts.ts';
 
 describe('values of the compatible protocol', () => {

@@ -1,6 +1,6 @@
 // The import reads the metadata of a stream as KurrentDB does.
 import { expect, it } from 'vitest';
-import { readSourceMetadata } from '../../../../src/import-export/from-store/source-metadata.ts';
+import { readSourceMetadata } from '../../../../src/tools/import-export/from-store/source-metadata.ts';
 
 const CLOSED = '{"$acl":{"$r":[],"$w":[],"$d":[],"$mr":[],"$mw":[]}}';
 

@@ -2,11 +2,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { GroupSource } from '../../../../src/domain/consumer-group.ts';
 import { ConsumerGroups } from '../../../../src/jobs/consumer-groups/consumer-groups.ts';
-import { messageEvent } from '../../../../src/record/wire-events.ts';
+import { messageEvent } from '../../../../src/storage/record/wire-events.ts';
 import { deletion } from '../../../../src/jobs/consumer-groups/state/records.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 

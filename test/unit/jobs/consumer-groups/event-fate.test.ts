@@ -6,7 +6,7 @@ import type { Fate } from '../../../../src/jobs/consumer-groups/event-fate.ts';
 import { startEvent } from '../../../../src/jobs/consumer-groups/state/checkpoint-event.ts';
 import { changeEvent, GROUPS_STREAM } from '../../../../src/jobs/consumer-groups/state/records.ts';
 import { DEFAULT_GROUP_SETTINGS } from '../../../../src/domain/consumer-group.ts';
-import { streamOf } from '../../../../src/record/wire-events.ts';
+import { streamOf } from '../../../../src/storage/record/wire-events.ts';
 import type { GroupConsumer } from '../../../../src/jobs/consumer-groups/group-consumer.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
 import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';

@@ -7,7 +7,7 @@ import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { jsonEvent } from '../../../../src/jobs/job-events.ts';
 import { deletion } from '../../../../src/jobs/consumer-groups/state/records.ts';
 import { streamEvents } from '../../../../src/pipeline/read/stream-reads.ts';
-import { messageEvent } from '../../../../src/record/wire-events.ts';
+import { messageEvent } from '../../../../src/storage/record/wire-events.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { ANY, proposed } from '../../../support/events.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';

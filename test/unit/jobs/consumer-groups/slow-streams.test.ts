@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import type { Dispatched } from '../../../../src/jobs/consumer-groups/dispatch/delivery.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
-import { readEvent } from '../../../../src/record/read-event.ts';
+import { readEvent } from '../../../../src/storage/record/read-event.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
 import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';

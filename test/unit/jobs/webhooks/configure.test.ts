@@ -7,7 +7,7 @@ import type { StoredWebhook, WebhookChange } from '../../../../src/jobs/consumer
 import { Webhooks } from '../../../../src/jobs/webhooks/webhooks.ts';
 import type { WebhooksOptions } from '../../../../src/jobs/webhooks/webhooks.ts';
 import { defined } from '../../../../src/lib/assert.ts';
-import { parseDestination } from '../../../../src/net/destinations.ts';
+import { parseDestination } from '../../../../src/runtime/net/destinations.ts';
 import { expectSubcode } from '../../../support/subcodes.ts';
 
 const DAY = 86_400e6;

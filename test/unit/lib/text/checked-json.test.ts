@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { decodeRejoining, encodeRejoining } from '../../../../src/cluster/self-repair.ts';
 import { decodeChecked, encodeChecked } from '../../../../src/lib/text/checked-json.ts';
-import { encodeNote, verifiedIn } from '../../../../src/transfer/copy/ports.ts';
+import { encodeNote, verifiedIn } from '../../../../src/tools/copy/ports.ts';
 
 const SCHEMA = z.object({ term: z.int(), name: z.string() });
 const CONTENT = { term: 20, name: 'node-1' };

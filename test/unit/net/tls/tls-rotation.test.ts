@@ -2,10 +2,10 @@
 import { generateKeyPairSync } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { createAuthority, renewAuthority } from '../../../../src/certificates/issue-certificate.ts';
-import type { Issued } from '../../../../src/certificates/issue-certificate.ts';
-import { TlsContentError, TlsRotation } from '../../../../src/net/tls/tls-rotation.ts';
-import type { Moment, TlsContents } from '../../../../src/net/tls/tls-rotation.ts';
+import { createAuthority, renewAuthority } from '../../../../src/runtime/certificates/issue-certificate.ts';
+import type { Issued } from '../../../../src/runtime/certificates/issue-certificate.ts';
+import { TlsContentError, TlsRotation } from '../../../../src/runtime/net/tls/tls-rotation.ts';
+import type { Moment, TlsContents } from '../../../../src/runtime/net/tls/tls-rotation.ts';
 
 const period = { from: new Date('2020-01-01'), until: new Date('2040-01-01') };
 const good = createAuthority({ name: 'a', ...period });

@@ -18,7 +18,7 @@ import { MissingPods } from '../../../../operator/observe/missing-pods.ts';
 import { OptionalSecrets } from '../../../../operator/observe/optional-secrets.ts';
 import { podAddress } from '../../../../operator/observe/members/query-members.ts';
 import { validCluster } from '../../../../operator/resources/additions/valid-spec.ts';
-import { silentLogger as logger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger as logger } from '../../../../src/runtime/telemetry/logger.ts';
 import { MINIMAL_CQL, MINIMAL_SPEC } from '../../../support/operator/cluster-specs.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { ScriptedApi } from '../../../support/operator/scripted-api.ts';

@@ -1,7 +1,7 @@
 // The operator's time follows neither its own clock nor the API server's when only one jumps.
 import { expect, it, vi } from 'vitest';
 import { AGREEMENT_MILLIS, checkedClock } from '../../../../operator/kubernetes/checked-clock.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const DAY = 24 * 3_600_000;

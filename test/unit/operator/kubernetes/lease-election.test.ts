@@ -5,7 +5,7 @@ import { ApiError } from '../../../../operator/kubernetes/api-error.ts';
 import { LeaseElection, LeaseLost } from '../../../../operator/kubernetes/lease-election.ts';
 import type { Lease } from '../../../../operator/kubernetes/lease-election.ts';
 import { microTime, time } from '../../../../operator/kubernetes/micro-time.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { ScriptedApi, turn } from '../../../support/operator/scripted-api.ts';
 

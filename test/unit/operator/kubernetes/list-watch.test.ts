@@ -7,7 +7,7 @@ import { namespacedKind } from '../../../../operator/kubernetes/kind.ts';
 import { ListWatch } from '../../../../operator/kubernetes/list-watch.ts';
 import type { KubernetesObject } from '../../../../operator/kubernetes/object.ts';
 import { ObjectCache } from '../../../../operator/kubernetes/object-cache.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { objectOf, ScriptedApi, turn } from '../../../support/operator/scripted-api.ts';
 

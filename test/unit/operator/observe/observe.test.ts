@@ -10,7 +10,7 @@ import { bytesOf } from '../../../../operator/observe/quantity.ts';
 import { resizeErrorOf } from '../../../../operator/observe/observe-claim.ts';
 import { sharedObjects } from '../../../../operator/resources/shared-objects.ts';
 import { CommandProgress } from '../../../../src/cli/progress.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { NO_ANSWERS } from '../../../support/operator/no-answers.ts';

@@ -11,7 +11,7 @@ import { templateHash } from '../../../../operator/resources/pod-template.ts';
 import { certificateHosts } from '../../../../operator/resources/security.ts';
 import { peersService, readService, readWriteService } from '../../../../operator/resources/services.ts';
 import { sharedObjects } from '../../../../operator/resources/shared-objects.ts';
-import { flagOf } from '../../../../src/config/setting.ts';
+import { flagOf } from '../../../../src/runtime/config/setting.ts';
 import { clusterWith, MINIMAL_CQL } from '../../../support/operator/cluster-specs.ts';
 import { podOf, settingsOf, there } from '../../../support/operator/every-cluster.ts';
 

@@ -6,7 +6,7 @@ import { observeStatefulSet } from '../../../../operator/observe/observe-statefu
 import { cqlDeployment } from '../../../../operator/resources/cql-deployment.ts';
 import { memberServiceAccount } from '../../../../operator/resources/member-account.ts';
 import { memberStatefulSet } from '../../../../operator/resources/member-stateful-set.ts';
-import { parseTarget } from '../../../../src/transfer/backup/targets/open-target.ts';
+import { parseTarget } from '../../../../src/backup/targets/open-target.ts';
 import { keptPasswordFile } from '../../../../src/server/access/admin-password.ts';
 import { clusterWith, MINIMAL_CQL } from '../../../support/operator/cluster-specs.ts';
 import { podOf, settingsOf, there } from '../../../support/operator/every-cluster.ts';

@@ -7,9 +7,9 @@ import { sharedObjects } from '../../../../operator/resources/shared-objects.ts'
 import { cqlDeployment, cqlTemplateHash } from '../../../../operator/resources/cql-deployment.ts';
 import { certificateHosts } from '../../../../operator/resources/security.ts';
 import { podTemplate, templateHash } from '../../../../operator/resources/pod-template.ts';
-import { clientAddressOf } from '../../../../src/config/advertised.ts';
-import { loadSettings } from '../../../../src/config/load-settings.ts';
-import { podAddressIn, podHost } from '../../../../src/net/pod-host.ts';
+import { clientAddressOf } from '../../../../src/runtime/config/advertised.ts';
+import { loadSettings } from '../../../../src/runtime/config/load-settings.ts';
+import { podAddressIn, podHost } from '../../../../src/runtime/net/pod-host.ts';
 import { anyCluster, clusterWith, MINIMAL_CQL } from '../../../support/operator/cluster-specs.ts';
 import { runs } from '../../../support/runs.ts';
 

@@ -5,8 +5,8 @@ import { memberStatefulSet } from '../../../../operator/resources/member-statefu
 import { LABEL, TEMPLATE_HASH_ANNOTATION } from '../../../../operator/resources/names.ts';
 import { templateHash } from '../../../../operator/resources/pod-template.ts';
 import { canonicalJson } from '../../../../operator/resources/template-hash.ts';
-import { risksOf } from '../../../../src/config/exposure.ts';
-import { loadSettings } from '../../../../src/config/load-settings.ts';
+import { risksOf } from '../../../../src/runtime/config/exposure.ts';
+import { loadSettings } from '../../../../src/runtime/config/load-settings.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';
 import { SAMPLE, forEveryCluster, podOf, settingsOf, there } from '../../../support/operator/every-cluster.ts';
 

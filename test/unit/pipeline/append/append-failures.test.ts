@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import type { Append } from '../../../../src/domain/append.ts';
 import { StoreError } from '../../../../src/domain/errors.ts';
-import { encodeGroup } from '../../../../src/record/group.ts';
-import type { EncodedGroup } from '../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
+import type { EncodedGroup } from '../../../../src/storage/record/group.ts';
 import { accepted, answerOf, AppendBench } from '../../../support/pipeline/stepped-pipeline.ts';
 import { settle } from '../../../support/store/controlled-store.ts';
 import type { ControlledStore } from '../../../support/store/controlled-store.ts';

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Append, AppendCondition, ExpectedVersion } from '../../../../src/domain/append.ts';
-import { encodeGroup } from '../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
 import { AppendBench } from '../../../support/pipeline/stepped-pipeline.ts';
 import type { Asked } from '../../../support/pipeline/stepped-pipeline.ts';
 import { settle } from '../../../support/store/controlled-store.ts';

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { diskFull } from '../../../../src/domain/errors.ts';
 import { AppendPipeline } from '../../../../src/pipeline/append/append-pipeline.ts';
 import { ROOM_WAIT_MILLIS } from '../../../../src/pipeline/append/room-for-removals.ts';
-import type { Store } from '../../../../src/ports/store.ts';
+import type { Store } from '../../../../src/storage/ports/store.ts';
 import { ANY, proposed } from '../../../support/events.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { settle } from '../../../support/store/controlled-store.ts';

@@ -6,8 +6,8 @@ import { BatchBuilder, sharedBatches } from '../../../../src/pipeline/read/batch
 import { extendRanges, selectRanges } from '../../../../src/pipeline/read/selection.ts';
 import { compileFilter, matchesFilter } from '../../../../src/domain/query/compiled-filter.ts';
 import type { EventBatch } from '../../../../src/pipeline/event-pipeline.ts';
-import { encodeGroup } from '../../../../src/record/group.ts';
-import type { StoredAppend } from '../../../../src/record/stored-append.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 import { decodeBatch } from '../../../support/pipeline/decoded-batch.ts';
 import { proposed } from '../../../support/events.ts';
 import { nth } from '../../../support/nth.ts';

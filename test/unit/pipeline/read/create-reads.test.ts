@@ -4,7 +4,7 @@ import type { StoreError } from '../../../../src/domain/errors.ts';
 import { createReads } from '../../../../src/pipeline/read/create-reads.ts';
 import type { AllRead, StreamRead } from '../../../../src/pipeline/event-pipeline.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
-import type { Store } from '../../../../src/ports/store.ts';
+import type { Store } from '../../../../src/storage/ports/store.ts';
 import { collectEvents } from '../../../support/pipeline/decoded-batch.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { storeWith } from '../../../support/store/store-with.ts';

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { encodeErasure } from '../../../../src/domain/removal/erasure.ts';
 import { chunksWithNotices } from '../../../../src/pipeline/read/removal-notices.ts';
-import { planRecord, StoredRecord, writeRecord } from '../../../../src/record/record.ts';
+import { planRecord, StoredRecord, writeRecord } from '../../../../src/storage/record/record.ts';
 
 it.each([
   [false, ['a 7', 'b 8']],

@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
 import { visibleChunks } from '../../../../src/pipeline/read/visible-chunks.ts';
-import type { StoredAppend } from '../../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 
 const appendAt = (firstPosition: number, count: number, streamId = 's'): StoredAppend =>
   ({ firstPosition, count, streamId, bytes: new Uint8Array(1) }) as StoredAppend;

@@ -4,7 +4,7 @@ import { notServing } from '../../../../src/domain/errors.ts';
 import { SystemStream } from '../../../../src/pipeline/system/system-stream.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import type { CallerPipeline } from '../../../../src/pipeline/event-pipeline.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { eventId } from '../../../support/events.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';

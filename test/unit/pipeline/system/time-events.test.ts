@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { diskFull } from '../../../../src/domain/errors.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { TIME_EVENT_MILLIS, appendTimeEvents } from '../../../../src/pipeline/system/time-events.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const FULL = diskFull({ member: 'a', path: '/data', freeBytes: 1, neededBytes: 2 });

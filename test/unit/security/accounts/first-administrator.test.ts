@@ -6,7 +6,7 @@ import type { ComposedPipeline } from '../../../../src/pipeline/create-pipeline.
 import { AccessControl } from '../../../../src/security/access-control.ts';
 import { PasswordHasher } from '../../../../src/security/authentication/password-hasher.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { systemClock } from '../../../../src/lib/clock.ts';
 
 const { signal } = new AbortController();

@@ -7,7 +7,7 @@ import { AccessControl } from '../../../../src/security/access-control.ts';
 import { LOOK_MILLIS } from '../../../../src/security/accounts/admin-reset.ts';
 import { keepAdminPassword } from '../../../../src/security/accounts/keep-admin-password.ts';
 import { PasswordHasher } from '../../../../src/security/authentication/password-hasher.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
 
 const { signal } = new AbortController();

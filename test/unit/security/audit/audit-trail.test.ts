@@ -16,8 +16,8 @@ import {
 } from '../../../../src/security/audit/audit-trail.ts';
 import type { AuditStreamOptions } from '../../../../src/security/audit/audit-trail.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
-import type { LogFields } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
+import type { LogFields } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const { signal } = new AbortController();

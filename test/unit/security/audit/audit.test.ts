@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { Audit, REFUSALS_MAX, ANONYMOUS_TARGET_MAX } from '../../../../src/security/audit/audit.ts';
 import type { Caller } from '../../../../src/security/caller.ts';
 import { COUNTS_MAX } from '../../../../src/security/audit/refusal-counts.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
-import type { LogFields } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
+import type { LogFields } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const EVE: Caller = { user: 'eve', by: 'token', proof: '', expiresAt: Infinity, address: 'home' };

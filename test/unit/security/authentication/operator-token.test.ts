@@ -5,7 +5,7 @@ import { AccessControl } from '../../../../src/security/access-control.ts';
 import type { Caller } from '../../../../src/security/caller.ts';
 import { OperatorToken } from '../../../../src/security/authentication/operator-token.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
-import { silentLogger as logger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger as logger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const OLD = 'a'.repeat(32);

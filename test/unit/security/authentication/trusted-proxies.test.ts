@@ -1,6 +1,6 @@
 // Which entry of X-Forwarded-For names the client.
 import { expect, it } from 'vitest';
-import { settingOf } from '../../../../src/config/settings.ts';
+import { settingOf } from '../../../../src/runtime/config/settings.ts';
 import { TrustedProxies } from '../../../../src/security/authentication/trusted-proxies.ts';
 
 const proxies = new TrustedProxies(['10.0.0.0/24', 'FD00::1'], { warn: () => undefined });

@@ -2,10 +2,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { CheckedClock } from '../../../../src/lib/checked-clock.ts';
-import type { ClusterAdmin } from '../../../../src/ports/cluster-admin.ts';
+import type { ClusterAdmin } from '../../../../src/storage/ports/cluster-admin.ts';
 import { watchClock } from '../../../../src/server/clock/clock-watch.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
-import type { LogFields } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
+import type { LogFields } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 it.each([

@@ -3,11 +3,11 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { DEFAULT_APPEND_OPTIONS } from '../../../../src/pipeline/append/append-options.ts';
 import { EventClock } from '../../../../src/pipeline/append/event-clock.ts';
-import type { ClusterAdmin } from '../../../../src/ports/cluster-admin.ts';
-import type { ClockNote } from '../../../../src/ports/replicated-node.ts';
+import type { ClusterAdmin } from '../../../../src/storage/ports/cluster-admin.ts';
+import type { ClockNote } from '../../../../src/storage/ports/replicated-node.ts';
 import { keepIdleTime } from '../../../../src/server/clock/idle-time.ts';
 import { clockNoteIn } from '../../../../src/storage/cql/server/clock-note.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { memoryTables } from '../../../support/cql/memory-tables.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 

@@ -5,7 +5,7 @@ import { GiB, MiB } from '../../../../src/lib/sizes.ts';
 import { lendToCache } from '../../../../src/server/resources/cache-loan.ts';
 import { openMemoryAccounts } from '../../../../src/server/resources/memory-accounts.ts';
 import { planMemory } from '../../../../src/server/resources/memory-plan.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 function open(cache: Parameters<typeof planMemory>[3] = 'rest') {

@@ -5,7 +5,7 @@ import { systemClock } from '../../../../src/lib/clock.ts';
 import { MiB } from '../../../../src/lib/sizes.ts';
 import { openMemoryAccounts } from '../../../../src/server/resources/memory-accounts.ts';
 import { planMemory } from '../../../../src/server/resources/memory-plan.ts';
-import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const plan = { ...planMemory(1024 * MiB), requests: 300, responses: 100 };

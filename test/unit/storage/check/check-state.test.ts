@@ -6,7 +6,7 @@ import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
 import type { StateReport } from '../../../../src/storage/check/check-state.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
 import type { KeyValueEntry } from '../../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import {
@@ -21,7 +21,7 @@ import {
   tagKey,
   typeKey,
 } from '../../../../src/storage/state/keys.ts';
-import type { StoredAppend } from '../../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 import { encodeApplied, encodeHead, encodeLocation } from '../../../../src/storage/state/values.ts';
 import { encodeRetention, KEEP_ALL } from '../../../../src/domain/removal/retention.ts';
 import { Decider } from '../../../support/store/decided.ts';

@@ -1,7 +1,7 @@
 // An erasure compacts every page that ever had its content on this member, and no other.
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { joinGroup } from '../../../../src/record/group.ts';
+import { joinGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import type { KeyValue } from '../../../../src/storage/key-value/key-value.ts';
 import { purgeTextTags } from '../../../../src/storage/migrations/text-tags.ts';

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
-import { recordsIn } from '../../../../src/record/removed-records.ts';
+import { recordsIn } from '../../../../src/storage/record/removed-records.ts';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
 import { RemovedRecords } from '../../../../src/storage/reclaim/find-removed.ts';
 import { SURPLUS_BYTES_MIN } from '../../../../src/storage/reclaim/reclaimer.ts';

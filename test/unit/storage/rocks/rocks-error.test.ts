@@ -1,6 +1,6 @@
 // Only what RocksDB says about stored bytes is damage. The texts are those of RocksDB 10.5.
 import { expect, it } from 'vitest';
-import { isDamage } from '../../../../src/record/corruption.ts';
+import { isDamage } from '../../../../src/storage/record/corruption.ts';
 import { fileSystemError } from '../../../../src/storage/files/node-file-system.ts';
 import { rocksError } from '../../../../src/storage/rocks/rocks-error.ts';
 

@@ -4,7 +4,7 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
-import { joinGroup } from '../../../../src/record/group.ts';
+import { joinGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { runs } from '../../../support/runs.ts';

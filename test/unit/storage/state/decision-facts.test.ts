@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { DecisionNeed } from '../../../../src/domain/append.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
 import { RecentHeads } from '../../../../src/storage/state/recent-heads.ts';
-import { encodeGroup } from '../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { keyKinds } from '../../../../src/storage/state/keys.ts';
 import { proposed } from '../../../support/events.ts';

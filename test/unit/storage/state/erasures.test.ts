@@ -5,13 +5,13 @@ import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../../
 import { mergeRanges } from '../../../../src/domain/removal/erasure.ts';
 import type { RevisionRange } from '../../../../src/domain/removal/erasure.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../../src/domain/event.ts';
-import { eraseEvents } from '../../../../src/record/erase-events.ts';
+import { eraseEvents } from '../../../../src/storage/record/erase-events.ts';
 import { ErasedRevisions } from '../../../../src/storage/state/erased-revisions.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
-import { StoredRecord, verifyRecord } from '../../../../src/record/record.ts';
-import type { StoredAppend } from '../../../../src/record/stored-append.ts';
+import { StoredRecord, verifyRecord } from '../../../../src/storage/record/record.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 import { RecordedEvent as GeneratedEvent } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { anyEvent, Decider } from '../../../support/store/decided.ts';
 import { proposed } from '../../../support/events.ts';

@@ -1,15 +1,15 @@
 // The event state: applying, the format check, pages, and gaps, which reads must never skip.
 import { describe, expect, it } from 'vitest';
 import { InvariantViolation } from '../../../../src/lib/assert.ts';
-import { eraseEvents } from '../../../../src/record/erase-events.ts';
+import { eraseEvents } from '../../../../src/storage/record/erase-events.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
 import { STATE_FORMAT } from '../../../../src/storage/state/state-meta.ts';
-import { encodeGroup, joinGroup } from '../../../../src/record/group.ts';
-import type { EncodedGroup } from '../../../../src/record/group.ts';
+import { encodeGroup, joinGroup } from '../../../../src/storage/record/group.ts';
+import type { EncodedGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { kindRange, largeRecordKey, metaKeys, pageKey, streamIndexKey } from '../../../../src/storage/state/keys.ts';
-import { INLINE_PAGE_BYTES, PAGE_BYTES, itemsOfPage, pagesOf } from '../../../../src/record/page.ts';
-import { StoredRecord } from '../../../../src/record/record.ts';
+import { INLINE_PAGE_BYTES, PAGE_BYTES, itemsOfPage, pagesOf } from '../../../../src/storage/record/page.ts';
+import { StoredRecord } from '../../../../src/storage/record/record.ts';
 import { Decider } from '../../../support/store/decided.ts';
 import { proposed } from '../../../support/events.ts';
 import { Subject } from '../../../support/store/grouped-appends.ts';

@@ -1,8 +1,8 @@
 // The keys of a page's tags are the same, whether it has few tags or many.
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { hashText, hashUtf8 } from '../../../../src/record/event-id-hash.ts';
-import type { StoredAppend } from '../../../../src/record/stored-append.ts';
+import { hashText, hashUtf8 } from '../../../../src/storage/record/event-id-hash.ts';
+import type { StoredAppend } from '../../../../src/storage/record/stored-append.ts';
 import { IndexTerms } from '../../../../src/storage/state/index-terms.ts';
 import { keyText, tagKey } from '../../../../src/storage/state/keys.ts';
 

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { encodeRetention, KEEP_ALL } from '../../../../src/domain/removal/retention.ts';
 import { isSystemStream } from '../../../../src/domain/removal/stream-metadata.ts';
 import { remainsOf } from '../../../../src/storage/reclaim/remains.ts';
-import { StoredRecord } from '../../../../src/record/record.ts';
-import type { Store } from '../../../../src/ports/store.ts';
+import { StoredRecord } from '../../../../src/storage/record/record.ts';
+import type { Store } from '../../../../src/storage/ports/store.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { StoreWriter } from '../../../support/store/store-writer.ts';
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { changeRetention, encodeRetention, KEEP_ALL } from '../../../../src/domain/removal/retention.ts';
 import type { Retention } from '../../../../src/domain/removal/retention.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { keyKinds } from '../../../../src/storage/state/keys.ts';
 import { CHECK_MILLIS, CHECKS_MAX } from '../../../../src/storage/reclaim/reclaimer.ts';

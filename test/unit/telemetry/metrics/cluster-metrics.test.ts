@@ -1,7 +1,7 @@
 // A value that was never measured is absent, because 0 would mean a full disk.
 import { expect, it } from 'vitest';
-import { createClusterMetrics } from '../../../../src/telemetry/metrics/cluster-metrics.ts';
-import { MetricsRegistry } from '../../../../src/telemetry/metrics/metrics-registry.ts';
+import { createClusterMetrics } from '../../../../src/runtime/telemetry/metrics/cluster-metrics.ts';
+import { MetricsRegistry } from '../../../../src/runtime/telemetry/metrics/metrics-registry.ts';
 
 it('reports free space only once it is measured', async () => {
   const metrics = new MetricsRegistry();

@@ -1,8 +1,8 @@
 // The metrics of consumer groups: one reading for each scrape, and nothing of groups that are gone.
 import { expect, it } from 'vitest';
-import { createGroupMetrics } from '../../../../src/telemetry/metrics/consumer-group-metrics.ts';
-import type { GroupMeasurement } from '../../../../src/telemetry/metrics/consumer-group-metrics.ts';
-import { MetricsRegistry } from '../../../../src/telemetry/metrics/metrics-registry.ts';
+import { createGroupMetrics } from '../../../../src/runtime/telemetry/metrics/consumer-group-metrics.ts';
+import type { GroupMeasurement } from '../../../../src/runtime/telemetry/metrics/consumer-group-metrics.ts';
+import { MetricsRegistry } from '../../../../src/runtime/telemetry/metrics/metrics-registry.ts';
 
 it('prints the consumer groups of each scrape', async () => {
   const counts = { consumers: 2, inFlight: 3, delayed: 4, parked: 5, redeliveries: 6, lagEvents: 7, lagMillis: 8000 };

@@ -1,7 +1,7 @@
 // Metrics that are updated with every append look like those of the Prometheus client.
 import { Counter, Histogram, Registry } from '@prometheus-io/client';
 import { expect, it } from 'vitest';
-import { FastMetric, HistogramSeries, NumberSeries } from '../../../../src/telemetry/metrics/fast-metrics.ts';
+import { FastMetric, HistogramSeries, NumberSeries } from '../../../../src/runtime/telemetry/metrics/fast-metrics.ts';
 
 /** The lines without their order, and without that of their labels. */
 function linesOf(text: string): string[] {

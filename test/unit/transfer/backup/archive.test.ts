@@ -1,16 +1,16 @@
 // Opening an archive, appending to it, its moments, and what verify finds.
 import { describe, expect, it } from 'vitest';
-import { RemovedRange } from '../../../../src/record/removed-records.ts';
-import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
-import type { Archive } from '../../../../src/transfer/backup/archive.ts';
-import { MomentInGap } from '../../../../src/transfer/backup/backup-error.ts';
-import { createBackup } from '../../../../src/transfer/backup/create-backup.ts';
-import type { BackupSource } from '../../../../src/transfer/backup/create-backup.ts';
-import { resolveRestorePoint, restorableWindows } from '../../../../src/transfer/backup/restore-points.ts';
-import { openArchive, openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';
-import { readArchive, recordsOfStreams } from '../../../../src/transfer/backup/read-archive.ts';
-import { carryOutErasures } from '../../../../src/transfer/backup/maintenance/erase-content.ts';
-import { verifyArchive } from '../../../../src/transfer/backup/maintenance/verify-archive.ts';
+import { RemovedRange } from '../../../../src/storage/record/removed-records.ts';
+import { appendRecords } from '../../../../src/backup/append-records.ts';
+import type { Archive } from '../../../../src/backup/archive.ts';
+import { MomentInGap } from '../../../../src/backup/backup-error.ts';
+import { createBackup } from '../../../../src/backup/create-backup.ts';
+import type { BackupSource } from '../../../../src/backup/create-backup.ts';
+import { resolveRestorePoint, restorableWindows } from '../../../../src/backup/restore-points.ts';
+import { openArchive, openOrCreateArchive } from '../../../../src/backup/open-archive.ts';
+import { readArchive, recordsOfStreams } from '../../../../src/backup/read-archive.ts';
+import { carryOutErasures } from '../../../../src/backup/maintenance/erase-content.ts';
+import { verifyArchive } from '../../../../src/backup/maintenance/verify-archive.ts';
 import { dataIn, History, itemsOf, KEY, SECOND, SHOP } from '../../../support/backup/histories.ts';
 import { failingAfter, memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';

@@ -1,7 +1,7 @@
 // Which lineage a command takes if it names none.
 import { expect, it } from 'vitest';
-import { openNewest } from '../../../../src/transfer/backup/choose-lineage.ts';
-import { retireLineage } from '../../../../src/transfer/backup/maintenance/related-lineages.ts';
+import { openNewest } from '../../../../src/backup/choose-lineage.ts';
+import { retireLineage } from '../../../../src/backup/maintenance/related-lineages.ts';
 import { archived, History, SECOND, SHOP } from '../../../support/backup/histories.ts';
 import { memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';

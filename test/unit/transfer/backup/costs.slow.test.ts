@@ -1,16 +1,16 @@
 // What routine tasks read of an archive, and when a prune may rely on the summary of the last one.
 import { describe, expect, it } from 'vitest';
-import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
-import type { Archive } from '../../../../src/transfer/backup/archive.ts';
-import { BackupError } from '../../../../src/transfer/backup/backup-error.ts';
-import { carryOutErasures } from '../../../../src/transfer/backup/maintenance/erase-content.ts';
-import { mergeFiles } from '../../../../src/transfer/backup/maintenance/merge-files.ts';
-import { pruneArchive } from '../../../../src/transfer/backup/maintenance/prune-archive.ts';
-import type { PruneReport } from '../../../../src/transfer/backup/maintenance/prune-archive.ts';
-import { replace } from '../../../../src/transfer/backup/maintenance/replace-files.ts';
-import { openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';
-import { restorableWindows } from '../../../../src/transfer/backup/restore-points.ts';
-import { extractStreams } from '../../../../src/transfer/restore/extract-streams.ts';
+import { appendRecords } from '../../../../src/backup/append-records.ts';
+import type { Archive } from '../../../../src/backup/archive.ts';
+import { BackupError } from '../../../../src/backup/backup-error.ts';
+import { carryOutErasures } from '../../../../src/backup/maintenance/erase-content.ts';
+import { mergeFiles } from '../../../../src/backup/maintenance/merge-files.ts';
+import { pruneArchive } from '../../../../src/backup/maintenance/prune-archive.ts';
+import type { PruneReport } from '../../../../src/backup/maintenance/prune-archive.ts';
+import { replace } from '../../../../src/backup/maintenance/replace-files.ts';
+import { openOrCreateArchive } from '../../../../src/backup/open-archive.ts';
+import { restorableWindows } from '../../../../src/backup/restore-points.ts';
+import { extractStreams } from '../../../../src/tools/restore/extract-streams.ts';
 import { archived, dataIn, History, KEY, SECOND, SHOP, storedIn } from '../../../support/backup/histories.ts';
 import { memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';

@@ -1,13 +1,13 @@
 // A keyspace as the source of a backup.
 import { expect, it } from 'vitest';
 import type { Ask } from '../../../../src/storage/cql/until-answered.ts';
-import { joinGroup } from '../../../../src/record/group.ts';
-import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
-import { createBackup } from '../../../../src/transfer/backup/create-backup.ts';
-import { openArchive, openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';
-import { openCqlSource } from '../../../../src/transfer/copy/cql-source.ts';
-import { openCqlTarget } from '../../../../src/transfer/copy/cql-target.ts';
-import { recordsOf } from '../../../../src/transfer/copy/stored-items.ts';
+import { joinGroup } from '../../../../src/storage/record/group.ts';
+import { appendRecords } from '../../../../src/backup/append-records.ts';
+import { createBackup } from '../../../../src/backup/create-backup.ts';
+import { openArchive, openOrCreateArchive } from '../../../../src/backup/open-archive.ts';
+import { openCqlSource } from '../../../../src/tools/copy/cql-source.ts';
+import { openCqlTarget } from '../../../../src/tools/copy/cql-target.ts';
+import { recordsOf } from '../../../../src/tools/copy/stored-items.ts';
 import { History, SHOP, storedIn } from '../../../support/backup/histories.ts';
 import { memoryTarget } from '../../../support/backup/memory-target.ts';
 import { memoryTables } from '../../../support/cql/memory-tables.ts';

@@ -1,11 +1,11 @@
 // Only a store with the archive's history may write to it, and an archive with two is found out.
 import { describe, expect, it } from 'vitest';
-import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
-import { Continuity } from '../../../../src/transfer/backup/continuity.ts';
-import { createBackup } from '../../../../src/transfer/backup/create-backup.ts';
-import { openArchive } from '../../../../src/transfer/backup/open-archive.ts';
-import { readArchive } from '../../../../src/transfer/backup/read-archive.ts';
-import { verifyArchive } from '../../../../src/transfer/backup/maintenance/verify-archive.ts';
+import { appendRecords } from '../../../../src/backup/append-records.ts';
+import { Continuity } from '../../../../src/backup/continuity.ts';
+import { createBackup } from '../../../../src/backup/create-backup.ts';
+import { openArchive } from '../../../../src/backup/open-archive.ts';
+import { readArchive } from '../../../../src/backup/read-archive.ts';
+import { verifyArchive } from '../../../../src/backup/maintenance/verify-archive.ts';
 import { archived, History, KEY, SHOP } from '../../../support/backup/histories.ts';
 import { memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';

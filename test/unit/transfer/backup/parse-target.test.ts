@@ -1,6 +1,6 @@
 // The targets of backups are read as people write them.
 import { describe, expect, it } from 'vitest';
-import { parseTarget } from '../../../../src/transfer/backup/targets/open-target.ts';
+import { parseTarget } from '../../../../src/backup/targets/open-target.ts';
 
 describe('a target', () => {
   it.each([

@@ -1,8 +1,8 @@
 // What a restore does with the ACLs that were changed after its point in time.
 import { expect, it } from 'vitest';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
-import { ArchiveDamage } from '../../../../src/transfer/backup/backup-error.ts';
-import { restoreStore } from '../../../../src/transfer/restore/restore-store.ts';
+import { ArchiveDamage } from '../../../../src/backup/backup-error.ts';
+import { restoreStore } from '../../../../src/tools/restore/restore-store.ts';
 import { ArchivedStore, restoreInMemory } from '../../../support/restore/archived-store.ts';
 import type { Restored } from '../../../support/restore/archived-store.ts';
 

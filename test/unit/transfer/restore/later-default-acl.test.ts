@@ -1,9 +1,9 @@
 // A restore to an earlier moment keeps the default ACL as closed as it was made later.
 import { expect, it } from 'vitest';
 import { readDefaultAcl } from '../../../../src/security/accounts/default-acl-document.ts';
-import { listsOf } from '../../../../src/security/default-acl.ts';
+import { listsOf } from '../../../../src/domain/access/default-acl.ts';
 import { AccessDirectory } from '../../../../src/security/directory.ts';
-import { restrictionsBetween } from '../../../../src/transfer/restore/restrictions.ts';
+import { restrictionsBetween } from '../../../../src/tools/restore/restrictions.ts';
 
 type Documents = Readonly<Record<string, unknown>>;
 

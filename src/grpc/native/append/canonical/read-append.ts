@@ -5,8 +5,8 @@
 import type { Append, ExpectedVersion, StreamAppend } from '../../../../domain/append.ts';
 import { CONTENT_TYPE, DATA, METADATA } from '../../../../lib/protobuf/event-fields.ts';
 import { REQUEST, VERSION } from '../../../../lib/protobuf/tags.ts';
-import { CanonicalEvent } from '../../../../record/canonical-event.ts';
-import type { FieldOffsets } from '../../../../record/canonical-event.ts';
+import { CanonicalEvent } from '../../../../storage/record/canonical-event.ts';
+import type { FieldOffsets } from '../../../../storage/record/canonical-event.ts';
 import { readRepeatedText } from '../../../../lib/text/repeated-text.ts';
 import { fieldEnd, readVarint, varintEnd } from '../../../../lib/varint.ts';
 

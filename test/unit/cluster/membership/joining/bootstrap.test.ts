@@ -6,7 +6,7 @@ import { newClusterKey } from '../../../../../src/cluster/membership/cluster-sec
 import { decodeSnapshotFacts, NO_CONFIGURATION } from '../../../../../src/cluster/membership/configuration.ts';
 import type { Snapshot } from '../../../../../src/raft/messages.ts';
 import type { EventState } from '../../../../../src/storage/state/event-state.ts';
-import { silentLogger } from '../../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../../src/runtime/telemetry/logger.ts';
 import { stubDriver } from '../../../../support/cluster/stub-driver.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 

@@ -5,7 +5,7 @@ import type { Adoption } from '../../../../../src/cluster/membership/joining/ado
 import { NO_CONFIGURATION } from '../../../../../src/cluster/membership/configuration.ts';
 import { Discovery } from '../../../../../src/cluster/membership/joining/discovery.ts';
 import type { Peer, Transport } from '../../../../../src/cluster/transport.ts';
-import type { MemberInfo } from '../../../../../src/ports/cluster-admin.ts';
+import type { MemberInfo } from '../../../../../src/storage/ports/cluster-admin.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { stubDriver } from '../../../../support/cluster/stub-driver.ts';
 

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import type { Beginning } from '../../../../../src/cluster/member-options.ts';
 import { findCluster } from '../../../../../src/cluster/membership/joining/find-cluster.ts';
 import type { Introduction } from '../../../../../src/cluster/membership/member.ts';
-import type { MemberInfo } from '../../../../../src/ports/cluster-admin.ts';
+import type { MemberInfo } from '../../../../../src/storage/ports/cluster-admin.ts';
 import type { Introduced, Transport } from '../../../../../src/cluster/transport.ts';
 import { FEATURE_LEVEL } from '../../../../../src/domain/feature-level.ts';
-import { silentLogger } from '../../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../../src/runtime/telemetry/logger.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 

@@ -8,8 +8,8 @@ import { FailureReporter } from '../../../../../src/grpc/calls/failure-reporter.
 import type { Forwarder } from '../../../../../src/grpc/calls/forwarder.ts';
 import type { RawDuplex } from '../../../../../src/grpc/calls/leader-connections.ts';
 import { SessionRelay } from '../../../../../src/grpc/native/append/session-relay.ts';
-import { noCallObserver } from '../../../../../src/telemetry/call-observer.ts';
-import { silentLogger } from '../../../../../src/telemetry/logger.ts';
+import { noCallObserver } from '../../../../../src/runtime/telemetry/call-observer.ts';
+import { silentLogger } from '../../../../../src/runtime/telemetry/logger.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import type { Call } from '../../../../../src/grpc/calls/call.ts';
 

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import type { AppendCondition } from '../../../../../src/domain/append.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../../../../../src/pipeline/append/append-options.ts';
-import type { StoredAppend } from '../../../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../../../src/storage/record/stored-append.ts';
 import { append, part, transaction } from '../../../../support/events.ts';
 import { accepted, AppendBench } from '../../../../support/pipeline/stepped-pipeline.ts';
 import { settle } from '../../../../support/store/controlled-store.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Append, AppendCondition, ExpectedVersion } from '../../../../../src/domain/append.ts';
 import { streamExists } from '../../../../../src/domain/removal/retention.ts';
 import { HOLD_MILLIS, SEARCHES_MAX } from '../../../../../src/pipeline/append/conditions/condition-progress.ts';
-import type { StoredAppend } from '../../../../../src/record/stored-append.ts';
+import type { StoredAppend } from '../../../../../src/storage/record/stored-append.ts';
 import { ANY, append, NO_STREAM, proposed, transaction } from '../../../../support/events.ts';
 import { changeOf, intactIn, RemovingBench, retentionIn } from '../../../../support/pipeline/removing-bench.ts';
 import type { Change } from '../../../../support/pipeline/removing-bench.ts';

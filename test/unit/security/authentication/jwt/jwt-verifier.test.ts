@@ -10,7 +10,7 @@ import {
 } from '../../../../../src/security/authentication/jwt/issuer-keys.ts';
 import { JwtVerifier, SKEW_SECONDS } from '../../../../../src/security/authentication/jwt/jwt-verifier.ts';
 import type { JwtRules } from '../../../../../src/security/authentication/jwt/jwt-verifier.ts';
-import { silentLogger } from '../../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../../src/runtime/telemetry/logger.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { keySetOf, SigningKey } from '../../../../support/security/signing-key.ts';

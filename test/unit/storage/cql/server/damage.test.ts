@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openCqlStore } from '../../../../../src/storage/cql/server/open-cql-store.ts';
 import { createPipeline } from '../../../../../src/pipeline/create-pipeline.ts';
-import { silentLogger } from '../../../../../src/telemetry/logger.ts';
+import { silentLogger } from '../../../../../src/runtime/telemetry/logger.ts';
 import { memoryTables } from '../../../../support/cql/memory-tables.ts';
 import { ANY, proposed } from '../../../../support/events.ts';
 

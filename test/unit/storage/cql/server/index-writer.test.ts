@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { IndexWriter } from '../../../../../src/storage/cql/server/index-writer.ts';
 import { EventState } from '../../../../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../../src/storage/record/group.ts';
 import { MemoryKeyValue } from '../../../../../src/storage/key-value/memory-key-value.ts';
 import { MemoryStateTable } from '../../../../support/cql/memory-tables.ts';
 import { proposed } from '../../../../support/events.ts';

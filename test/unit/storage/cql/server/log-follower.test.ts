@@ -9,7 +9,7 @@ import { LogPages } from '../../../../../src/storage/cql/log/log-pages.ts';
 import type { LogTable } from '../../../../../src/storage/cql/log/log-table.ts';
 import { readProgress } from '../../../../../src/storage/cql/progress.ts';
 import type { Ask } from '../../../../../src/storage/cql/until-answered.ts';
-import { encodeGroup } from '../../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../../src/storage/record/group.ts';
 import { memoryTables } from '../../../../support/cql/memory-tables.ts';
 import { proposed } from '../../../../support/events.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkState } from '../../../../../src/storage/check/check-state.ts';
-import { hashId, hashIdBytes } from '../../../../../src/record/event-id-hash.ts';
+import { hashId, hashIdBytes } from '../../../../../src/storage/record/event-id-hash.ts';
 import {
   decodeProgress,
   DEFAULT_SHAPE,
@@ -17,7 +17,7 @@ import { BucketFilters } from '../../../../../src/storage/state/event-id-index/b
 import { bucketsOf, findInBucket, mergeBuckets } from '../../../../../src/storage/state/event-id-index/id-bucket.ts';
 import type { HashedEvents } from '../../../../../src/storage/state/event-id-index/id-bucket.ts';
 import { EventState } from '../../../../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../../src/storage/record/group.ts';
 import type { KeyValue } from '../../../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../../../src/storage/key-value/memory-key-value.ts';
 import { kindRange } from '../../../../../src/storage/state/keys.ts';

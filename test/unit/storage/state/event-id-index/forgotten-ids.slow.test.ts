@@ -10,15 +10,15 @@ import {
   FORMAT_WITHOUT_STREAM_RUNS,
   readMeta,
 } from '../../../../../src/storage/state/state-meta.ts';
-import { encodeGroup, joinGroup } from '../../../../../src/record/group.ts';
+import { encodeGroup, joinGroup } from '../../../../../src/storage/record/group.ts';
 import type { WriteBatch } from '../../../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../../../src/storage/key-value/memory-key-value.ts';
 import { kindRange } from '../../../../../src/storage/state/keys.ts';
 import { forgetIds } from '../../../../../src/storage/reclaim/forget-ids.ts';
 import { ForgottenPositions } from '../../../../../src/storage/reclaim/forgotten-positions.ts';
 import { Pace } from '../../../../../src/lib/flow/pace.ts';
-import { RemovedRange } from '../../../../../src/record/removed-records.ts';
-import type { PageItem } from '../../../../../src/record/removed-records.ts';
+import { RemovedRange } from '../../../../../src/storage/record/removed-records.ts';
+import type { PageItem } from '../../../../../src/storage/record/removed-records.ts';
 import { proposed } from '../../../../support/events.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { runs } from '../../../../support/runs.ts';

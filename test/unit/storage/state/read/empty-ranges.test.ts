@@ -1,6 +1,6 @@
 // Reads without system events pass the remains of deleted streams only once.
 import { expect, it, vi } from 'vitest';
-import type { ReadDirection } from '../../../../../src/ports/store-reads.ts';
+import type { ReadDirection } from '../../../../../src/storage/ports/store-reads.ts';
 import type { EventState } from '../../../../../src/storage/state/event-state.ts';
 import { Twins } from '../../../../support/store/state-twins.ts';
 

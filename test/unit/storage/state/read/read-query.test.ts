@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, it } from 'vitest';
 import { CompiledQuery } from '../../../../../src/domain/query/compiled-query.ts';
 import type { Query } from '../../../../../src/domain/query/query.ts';
 import { EventState } from '../../../../../src/storage/state/event-state.ts';
-import { encodeGroup } from '../../../../../src/record/group.ts';
+import { encodeGroup } from '../../../../../src/storage/record/group.ts';
 import { proposed } from '../../../../support/events.ts';
 import { CountingKeyValue } from '../../../../support/store/counting-key-value.ts';
 import { Decider } from '../../../../support/store/decided.ts';

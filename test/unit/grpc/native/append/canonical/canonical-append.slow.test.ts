@@ -13,8 +13,8 @@ import { markChecked, MESSAGE_CHECKS } from '../../../../../../src/grpc/native/a
 import { readCanonicalAppend } from '../../../../../../src/grpc/native/append/canonical/read-append.ts';
 import { SessionRequest } from '../../../../../../src/grpc/native/append/session-request.ts';
 import { defined } from '../../../../../../src/lib/assert.ts';
-import { hashIdOf } from '../../../../../../src/record/event-id-hash.ts';
-import { encodeGroup } from '../../../../../../src/record/group.ts';
+import { hashIdOf } from '../../../../../../src/storage/record/event-id-hash.ts';
+import { encodeGroup } from '../../../../../../src/storage/record/group.ts';
 import type { Event } from '../../../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import {
   AppendEventRequest,

@@ -1,8 +1,8 @@
 // Assigns each test file to a tier by its path. A name such as `jwt.slow.test.ts` states the tier;
-// any other file has the tier of its top folder. `tooling/scripts` says which command runs which
+// any other file has the tier of its folder. `tooling/scripts` says which command runs which
 // projects. Deadlines are generous because machines are shared and busy.
 import { globSync } from 'node:fs';
-import { matchesGlob, relative, sep } from 'node:path';
+import { matchesGlob, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import type { TestProjectInlineConfiguration } from 'vitest/config';
@@ -17,15 +17,15 @@ type Tier = (typeof TIERS)[number];
 
 /** The folders that are not listed here are `slow`. */
 const FOLDERS: Readonly<Partial<Record<Tier, readonly string[]>>> = {
-  quick: ['unit', 'tidy', 'contract', 'docs', 'raft'],
-  system: ['chaos', 'chart', 'e2e', 'operator', 'package', 'page', 'power', 'tooling'],
-  long: ['cql', 'kurrent'],
+  quick: ['unit', 'tidy', 'contract', 'acceptance/docs'],
+  system: ['acceptance/{chart,e2e,operator,package,page}', 'stress/{chaos,power}', 'tooling'],
+  long: ['acceptance/{cql,kurrent}'],
 };
 
 /** Quick tests share their processes, except these, which change or measure the whole process. */
 const ISOLATED = [
   'test/integration/{grpc/missing-hooks,net/*,web/page-*}.*',
-  'test/simulation/**',
+  'test/stress/simulation/**',
   'test/unit/client/long-operations.*',
 ];
 /**
@@ -33,8 +33,8 @@ const ISOLATED = [
  * beside them. None is a quick test.
  */
 export const ALONE = [
-  'test/cli/serve.system.test.ts',
-  'test/cluster/lost-quorum.test.ts',
+  'test/acceptance/cli/serve.system.test.ts',
+  'test/acceptance/cluster/lost-quorum.test.ts',
   'test/contract/client/cut-off-member.slow.test.ts',
   'test/contract/client/deadlines.slow.test.ts',
   'test/contract/client/unreachable-servers.slow.test.ts',
@@ -42,7 +42,7 @@ export const ALONE = [
   'test/integration/cluster/contact/dns-outage.test.ts',
   'test/integration/cql/failing-node.system.test.ts',
   'test/integration/sandbox/runaway.test.ts',
-  'test/operator/query-members.test.ts',
+  'test/acceptance/operator/query-members.test.ts',
 ];
 /** These run a second time, against servers with a worker thread. */
 const WITH_WORKER_THREADS = [
@@ -52,22 +52,22 @@ const WITH_WORKER_THREADS = [
   'test/integration/grpc/{broken-calls,kept-memory,reset-calls}',
 ];
 
+const isIn = (path: string, folders: string): boolean => matchesGlob(path, `test/${folders}/**`);
+
 function tierOf(path: string): Tier {
-  const [, folder = ''] = path.split(sep);
   const named = TIERS.find((tier) => path.endsWith(`.${tier}.test.ts`));
-  return named ?? TIERS.find((tier) => FOLDERS[tier]?.includes(folder)) ?? 'slow';
+  return named ?? TIERS.find((tier) => FOLDERS[tier]?.some((folders) => isIn(path, folders))) ?? 'slow';
 }
 
 /** Each tier is a project. Those of its files that need other options form further projects. */
 function projectOf(path: string): string {
   const tier = tierOf(path);
-  const isIn = (folders: string): boolean => matchesGlob(path, `test/${folders}/**`);
   if (tier === 'quick') {
     if (ISOLATED.some((glob) => matchesGlob(path, glob))) return 'isolated';
-    return isIn('tidy') ? 'tidy' : tier;
+    return isIn(path, 'tidy') ? 'tidy' : tier;
   }
-  if (tier === 'system' && isIn('e2e')) return 'e2e';
-  if (tier === 'long' && isIn('{cql,kurrent}')) return 'serial';
+  if (tier === 'system' && isIn(path, 'acceptance/e2e')) return 'e2e';
+  if (tier === 'long' && isIn(path, 'acceptance/{cql,kurrent}')) return 'serial';
   return tier;
 }
 
@@ -124,7 +124,10 @@ export default defineConfig({
   test: {
     // Node loads the files itself, as in production. Vite's module runner takes seconds per file.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    execArgv: [DIRECT_IMPORTS, ...('PLANTED_FAULT' in process.env ? [`--import=${ROOT}test/faults/plant.ts`] : [])],
+    execArgv: [
+      DIRECT_IMPORTS,
+      ...('PLANTED_FAULT' in process.env ? [`--import=${ROOT}test/stress/mutations/plant.ts`] : []),
+    ],
     setupFiles: ['test/tooling/seed-properties.ts'],
     sequence: { sequencer: LongFilesFirst },
     maxWorkers: 2,

@@ -68,8 +68,8 @@ jobs:
           TEST_CQL_START: docker compose up --wait --no-recreate node-3
         run: |
           docker compose down
-          export COMPOSE_FILE=test/cql/three-nodes.yaml
+          export COMPOSE_FILE=test/acceptance/cql/three-nodes.yaml
           trap 'docker compose logs' ERR
           sudo sysctl fs.aio-max-nr=1048576
           docker compose up --wait
-          npm run test:system -- test/cql/outage
+          npm run test:system -- test/acceptance/cql/outage

@@ -15,9 +15,9 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { GraveyarClient } from '../../src/client/index.ts';
-import { enterNetwork, networkWithin } from '../chaos/network/enter.ts';
+import { enterNetwork, networkWithin } from '../stress/chaos/network/enter.ts';
 import type { Link } from '../support/nemesis/partitions.ts';
-import { StoreUnderTest } from '../chaos/store-under-test.ts';
+import { StoreUnderTest } from '../stress/chaos/store-under-test.ts';
 import { pause } from '../support/within.ts';
 
 const NODES = 3;

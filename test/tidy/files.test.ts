@@ -47,7 +47,7 @@ describe('files', () => {
   it('include every program of `npm run bench`, `chaos` and `simulate`', () => {
     const table = readFileSync(`${ROOT}/test/tooling/scripts/run-program.ts`, 'utf8');
     const programs = Array.from(table.matchAll(/: \[\s*'([^']+)'/g), ([, path = '']) => `test/${path}`);
-    expect(programs).toContain('test/chaos/run-chaos.ts');
+    expect(programs).toContain('test/stress/chaos/run-chaos.ts');
     expect(programs.filter((path) => !files.includes(path))).toEqual([]);
   });
 

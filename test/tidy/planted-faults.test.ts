@@ -1,7 +1,7 @@
-// Each planted fault of test/faults still finds the code that it changes.
+// Each planted fault of test/stress/mutations still finds the code that it changes.
 import { describe, expect, it } from 'vitest';
-import { findPlace, readSources } from '../faults/place.ts';
-import { FAULTS } from '../faults/table.ts';
+import { findPlace, readSources } from '../stress/mutations/place.ts';
+import { FAULTS } from '../stress/mutations/table.ts';
 
 describe('planted faults', () => {
   const places = readSources();

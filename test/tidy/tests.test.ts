@@ -57,7 +57,7 @@ describe('the test commands', () => {
     const random = (parts['random']?.tasks ?? []).filter((task) => 'projects' in task);
     expect(new Set(random.map(({ env }) => env?.['TEST_SEED'])).size).toBe(random.length);
     const chosen = random.flatMap(({ projects, args }) => selectedBy(projects, args));
-    for (const name of ['contract/store/key-value', 'cluster/erased-markers', 'support/history/checker']) {
+    for (const name of ['contract/store/key-value', 'acceptance/cluster/erased-markers', 'support/history/checker']) {
       expect(chosen).toContain(`test/${name}.test.ts`);
     }
   });
@@ -89,7 +89,7 @@ describe('tests', () => {
       ofCi
         .filter(({ fileParallelism }) => (fileParallelism === false) === isAlone)
         .flatMap(({ include }) => include.filter((path) => limitsTime.test(byPath.get(path)?.text ?? '')));
-    expect(limiting(true)).toContain('test/cluster/lost-quorum.test.ts');
+    expect(limiting(true)).toContain('test/acceptance/cluster/lost-quorum.test.ts');
     expect(limiting(false)).toEqual([]);
     expect(ALONE.filter((path) => !selectedBy(['slow-alone', 'system-alone']).includes(path))).toEqual([]);
   });

@@ -21,7 +21,10 @@ A client that gets such a code sees only a reference, under which the server's l
 const PLAIN_STATUS = `If a call fails with a gRPC status that has no details, for example from a proxy, the SDK may
 also use the name of that status as the code, such as \`UNKNOWN\`.`;
 
-/** The codes that are no `ErrorCode`. test/docs checks that none of the SDK's codes is missing. */
+/**
+ * The codes that are no `ErrorCode`. test/acceptance/docs checks that none of the SDK's codes is
+ * missing.
+ */
 const OTHER_ADVICE = {
   UNAVAILABLE:
     'No member was reached, or the connection broke. The SDK retries. An append may have taken effect, so repeat it with the same event ids.',

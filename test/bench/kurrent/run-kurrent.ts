@@ -5,8 +5,8 @@
  * npm run bench -- kurrent [--server SERVER] [--against SERVER] [--only REGEX] [--rounds 3]
  *                          [--orders 2000] [--millis 2000]
  *
- * `test/kurrent/README.md` says how to name a server. A round begins when all servers are idle, so
- * that no workload pays for the compactions of another.
+ * `test/acceptance/kurrent/README.md` says how to name a server. A round begins when all servers
+ * are idle, so that no workload pays for the compactions of another.
  */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';

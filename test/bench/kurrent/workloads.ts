@@ -1,6 +1,6 @@
 /**
  * The data and the workloads of `run-kurrent.ts`, which have the names of the rows in
- * `test/kurrent/README.md`. In a name, "64/4" means 64 callers on 4 connections.
+ * `test/acceptance/kurrent/README.md`. In a name, "64/4" means 64 callers on 4 connections.
  */
 import assert from 'node:assert/strict';
 import { randomInt, randomUUID } from 'node:crypto';

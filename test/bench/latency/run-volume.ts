@@ -11,7 +11,7 @@ import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { memoryGroup } from '../../abuse/memory-group.ts';
+import { memoryGroup } from '../../stress/abuse/memory-group.ts';
 import { evictFiles, mountSlowVolume, VOLUMES } from '../../support/disk/slow-volume.ts';
 import type { VolumeLimits } from '../../support/disk/slow-volume.ts';
 import { MAIN } from '../../support/processes/server-process.ts';

@@ -5,7 +5,7 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { LoopbackNetwork } from '../../chaos/network/loopback.ts';
+import { LoopbackNetwork } from '../../stress/chaos/network/loopback.ts';
 import { installPackages } from '../../tooling/kubernetes/debian-packages.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { PeerProcess } from '../../support/processes/peer-process.ts';

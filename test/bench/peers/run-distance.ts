@@ -6,8 +6,8 @@
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { defined } from '../../../src/lib/assert.ts';
-import { enterNetwork, networkWithin } from '../../chaos/network/enter.ts';
-import { StoreUnderTest } from '../../chaos/store-under-test.ts';
+import { enterNetwork, networkWithin } from '../../stress/chaos/network/enter.ts';
+import { StoreUnderTest } from '../../stress/chaos/store-under-test.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { buildPrograms } from '../../tooling/kubernetes/go-programs.ts';
 import { column, inTurns, measure, median } from '../measure.ts';

@@ -1,4 +1,4 @@
-// Read models in memory and in SQLite. `test/cluster/applications` has PostgreSQL.
+// Read models in memory and in SQLite. `test/acceptance/cluster/applications` has PostgreSQL.
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished } from 'vitest';

@@ -217,7 +217,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   'is a member of another cluster': 'test/integration/peer/peer-transport.test.ts',
   "has the operator's token": 'test/unit/security/authentication/operator-token.test.ts',
   'may scrape the metrics': 'test/unit/web/request-guard.test.ts',
-  'sends endless or broken requests': 'test/abuse/abuse.long.test.ts',
+  'sends endless or broken requests': 'test/stress/abuse/abuse.long.test.ts',
 };
 
 const text = readFileSync(join(ROOT, '.github/SECURITY.md'), 'utf8');

@@ -1,5 +1,5 @@
 // Continuous archiving into a directory, on members in memory. The rules whose planted faults must
-// be caught are scenarios of test/faults.
+// be caught are scenarios of test/stress/mutations.
 import { expect, it } from 'vitest';
 import { reclaimableBelow } from '../../../src/domain/removal/archive-checkpoint.ts';
 import { APPEND_MILLIS } from '../../../src/jobs/archive/archive-feed.ts';

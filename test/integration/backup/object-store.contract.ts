@@ -14,7 +14,7 @@ import { carryOutErasures } from '../../../src/backup/maintenance/erase-content.
 import { mergeFiles } from '../../../src/backup/maintenance/merge-files.ts';
 import { pruneArchive } from '../../../src/backup/maintenance/prune-archive.ts';
 import { verifyArchive } from '../../../src/backup/maintenance/verify-archive.ts';
-import { exported, newFolder, rowsIn } from '../../cli/import-export/parquet/exports.ts';
+import { exported, newFolder, rowsIn } from '../../acceptance/cli/import-export/parquet/exports.ts';
 import { dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../support/backup/histories.ts';
 import { TARGET_FAULTS, startFaultProxy } from '../../support/backup/fault-proxy.ts';
 import type { S3Server } from '../../support/backup/s3-server.ts';

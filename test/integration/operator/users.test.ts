@@ -1,5 +1,5 @@
-// What the operator does for GraveyarUsers in a real store. test/operator/users.api-server.test.ts
-// has what needs an API server.
+// What the operator does for GraveyarUsers in a real store.
+// test/acceptance/operator/users.api-server.test.ts has what needs an API server.
 import { describe, expect, it } from 'vitest';
 import { GRANTABLE_ACTIONS } from '../../../operator/api/users/grants.ts';
 import type { AccessRule } from '../../../operator/api/users/grants.ts';

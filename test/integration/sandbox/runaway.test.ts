@@ -4,7 +4,7 @@ import { GraveyarClient } from '../../../src/client/index.ts';
 import { Sandbox } from '../../../src/jobs/projections/sandbox/sandbox.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { MiB } from '../../../src/lib/sizes.ts';
-import { peakOf } from '../../abuse/memory-group.ts';
+import { peakOf } from '../../stress/abuse/memory-group.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

@@ -1,5 +1,5 @@
 // Retries, reclaiming, snapshots and `check` on a deep store. Erasures are tested in
-// test/cluster/erased-markers.test.ts.
+// test/acceptance/cluster/erased-markers.test.ts.
 import { createHash } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';

@@ -6,7 +6,7 @@ import { createWriteStream } from 'node:fs';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { GraveyarClient } from '../../../src/client/index.ts';
-import { isPlain } from '../../simulation/whole/life/record.ts';
+import { isPlain } from '../../stress/simulation/whole/life/record.ts';
 import type { LogEvent } from '../history/history.ts';
 import { DATA_BYTES_MAX } from './sdk-clients.ts';
 import { checkEvent } from './workload.ts';

@@ -3,7 +3,7 @@
  * any server returns, and what the database has, afterwards.
  */
 import type { ErasedFields } from '../../../src/domain/removal/erased-fields.ts';
-import { ensure } from '../../simulation/virtual/violation.ts';
+import { ensure } from '../../stress/simulation/virtual/violation.ts';
 import { eventId } from '../events.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 

@@ -15,7 +15,7 @@ import {
   WrongExpectedVersionError,
 } from '../../../src/client/index.ts';
 import type { AppendResult, AppendSession, NewEvent, RecordedEvent } from '../../../src/client/index.ts';
-import { isPlain } from '../../simulation/whole/life/record.ts';
+import { isPlain } from '../../stress/simulation/whole/life/record.ts';
 import type { Answer, Part } from '../history/history.ts';
 import { pause } from '../within.ts';
 import { appendAnswer, readAnswer, RecordingClient } from './recording-client.ts';

@@ -4,7 +4,7 @@
  */
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { SubscriptionTarget } from '../../../src/client/index.ts';
-import { isPlain } from '../../simulation/whole/life/record.ts';
+import { isPlain } from '../../stress/simulation/whole/life/record.ts';
 import { pause } from '../within.ts';
 import type { HistoryRecorder } from './recording-client.ts';
 

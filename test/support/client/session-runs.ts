@@ -16,7 +16,7 @@ import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { decodeAnswers } from '../../../src/wire/lists/append-answers.ts';
 import { encodeList } from '../../../src/wire/lists/requests.ts';
 import { AppendEventResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { ensure } from '../../simulation/virtual/violation.ts';
+import { ensure } from '../../stress/simulation/virtual/violation.ts';
 import { eventId } from '../events.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { SeededRandom } from '../seeded-random.ts';

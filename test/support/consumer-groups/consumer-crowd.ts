@@ -4,7 +4,7 @@
  * handled, and a stream must never skip an event.
  */
 import type { GraveyarClient, RecordedEvent, Worker } from '../../../src/client/index.ts';
-import { isPlain } from '../../simulation/whole/life/record.ts';
+import { isPlain } from '../../stress/simulation/whole/life/record.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import { pause, within } from '../within.ts';
 

@@ -1,6 +1,7 @@
 /**
- * The database for the tests in `test/cql`: the one that `TEST_CQL=host:port/datacentre` names, or
- * else a new Cassandra. Tests touch only keyspaces that they create, and those are dropped again.
+ * The database for the tests in `test/acceptance/cql`: the one that `TEST_CQL=host:port/datacentre`
+ * names, or else a new Cassandra. Tests touch only keyspaces that they create, and those are
+ * dropped again.
  */
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll } from 'vitest';

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { MiB } from '../../../src/lib/sizes.ts';
-import { compiled } from '../../chaos/native/compile.ts';
+import { compiled } from '../../stress/chaos/native/compile.ts';
 
 export interface VolumeLimits {
   readonly iops: number;

@@ -1,7 +1,7 @@
 /** The file systems that a disk can have, and what a machine needs to cut their power. */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { canCompile } from '../../chaos/native/compile.ts';
+import { canCompile } from '../../stress/chaos/native/compile.ts';
 import { installPackages } from '../../tooling/kubernetes/debian-packages.ts';
 
 /** The options only save time and memory, except that ext4 must not carry on after an error. */

@@ -12,7 +12,7 @@ import { open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { GiB } from '../../../src/lib/sizes.ts';
-import { compiled } from '../../chaos/native/compile.ts';
+import { compiled } from '../../stress/chaos/native/compile.ts';
 import { eventually } from '../eventually.ts';
 import { nth } from '../nth.ts';
 import type { SeededRandom } from '../seeded-random.ts';

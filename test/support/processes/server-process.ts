@@ -13,7 +13,7 @@ import { WORKERS_ENVIRONMENT } from '../workers.ts';
 
 export const MAIN = join(ROOT, 'src', 'main.ts');
 /** Tests pass on their faster imports and a planted fault. Benchmarks pass on nothing. */
-const NODE_FLAGS = process.execArgv.filter((flag) => flag === DIRECT_IMPORTS || flag.endsWith('/faults/plant.ts'));
+const NODE_FLAGS = process.execArgv.filter((flag) => flag === DIRECT_IMPORTS || flag.endsWith('/mutations/plant.ts'));
 /** `npm run bench` sets this default for all servers. */
 const MEMORY_LIMIT = process.env['TEST_MEMORY_LIMIT'];
 

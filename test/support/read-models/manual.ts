@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type pg from 'pg';
 import { expect, onTestFinished } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
-import { codeBlocks } from '../../docs/markdown.ts';
+import { codeBlocks } from '../../acceptance/docs/markdown.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
 

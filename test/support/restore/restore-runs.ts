@@ -16,7 +16,7 @@ import { resolveRestorePoint, restorableWindows } from '../../../src/backup/rest
 import { carryOutErasures } from '../../../src/backup/maintenance/erase-content.ts';
 import { pruneArchive } from '../../../src/backup/maintenance/prune-archive.ts';
 import { extractStreams } from '../../../src/tools/restore/extract-streams.ts';
-import { ensure } from '../../simulation/virtual/violation.ts';
+import { ensure } from '../../stress/simulation/virtual/violation.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { answersOf } from '../store/state-twins.ts';
 import { ArchivedStore, openState, restoreInMemory } from './archived-store.ts';

@@ -62,7 +62,8 @@ export function systemTasks(paths: readonly string[]): Task[] {
 
 const DRAWS_CASES = /\bfc\.(assert|check|sample)\(|^import .*\b(TEST_SEED|seedsFor)\b/m;
 /** Other parts of the long tier run far more of these. */
-const HAS_OWN_PART = /^test\/(faults|chaos|power|soak|together|cql|simulation\/(seeds|cql-log))\b|\.long\.test\.ts$/;
+const HAS_OWN_PART =
+  /^test\/(acceptance\/cql|stress\/(mutations|chaos|power|soak|mixed-features|simulation\/(seeds|cql-log)))\b|\.long\.test\.ts$/;
 const RANDOM_ROUNDS = Number(process.env['RANDOM_ROUNDS'] ?? 12);
 /** A test takes consecutive seeds for its runs, and none takes this many. */
 const SEEDS_PER_ROUND = 100_003;
@@ -72,9 +73,12 @@ const CQL_PART: Part =
   (process.env['TEST_CQL'] ?? '') === ''
     ? {
         needs: [...FOR_CASSANDRA, 'history'],
-        tasks: [tests('test/cql/'), { ...tests('test/cql/'), name: 'test/cql, read like ScyllaDB', env: LIKE_SCYLLA }],
+        tasks: [
+          tests('test/acceptance/cql/'),
+          { ...tests('test/acceptance/cql/'), name: 'test/acceptance/cql, read like ScyllaDB', env: LIKE_SCYLLA },
+        ],
       }
-    : { needs: ['history'], tasks: [tests('test/cql/')] };
+    : { needs: ['history'], tasks: [tests('test/acceptance/cql/')] };
 
 /** The parts of `npm run test:long` by name. Their random runs begin at `seed`. */
 export function longParts(seed: number): Readonly<Record<string, Part>> {
@@ -90,7 +94,7 @@ export function longParts(seed: number): Readonly<Record<string, Part>> {
         script('simulate', '--nodes=liveness', '--jobs=2', seeds(600)),
         script('simulate', 'cql', '--what=log', seeds(1000)),
         script('simulate', 'cql', '--what=store', seeds(300)),
-        { ...tests('test/simulation/operator/plan-properties'), env: { PLAN_RUNS: '2000' } },
+        { ...tests('test/stress/simulation/operator/plan-properties'), env: { PLAN_RUNS: '2000' } },
       ],
     },
     chaos: {
@@ -130,7 +134,7 @@ export function longParts(seed: number): Readonly<Record<string, Part>> {
     },
     soak: { needs: [], tasks: [script('soak', '--minutes=60', `--seed=${seed}`)] },
     cql: CQL_PART,
-    kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], tasks: [tests('test/kurrent/')] },
+    kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], tasks: [tests('test/acceptance/kurrent/')] },
     system: { needs: FOR_SYSTEM, tasks: [{ projects: ['long'] }] },
     pods: { needs: FOR_PODS, tasks: [script('e2e:kubernetes')] },
   };

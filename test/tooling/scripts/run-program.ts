@@ -55,16 +55,16 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     subscriptions: ['bench/parts/subscriptions.ts', 'subscriptions alone'],
     state: ['bench/parts/event-state.ts', 'the state in RocksDB alone'],
     log: ['bench/parts/segment-log.ts', 'the log alone'],
-    raft: ['raft/bench.ts', 'the Raft core alone'],
+    raft: ['contract/raft/bench.ts', 'the Raft core alone'],
   },
   chaos: {
-    '': ['chaos/run-chaos.ts', 'faults on the members of a cluster'],
-    cql: ['chaos/cql/run-cql-chaos.ts', 'faults on servers and on their Cassandra nodes'],
-    groups: ['chaos/run-groups-soak.ts', 'restarts of consumers and members, for a long time'],
+    '': ['stress/chaos/run-chaos.ts', 'faults on the members of a cluster'],
+    cql: ['stress/chaos/cql/run-cql-chaos.ts', 'faults on servers and on their Cassandra nodes'],
+    groups: ['stress/chaos/run-groups-soak.ts', 'restarts of consumers and members, for a long time'],
   },
   simulate: {
-    '': ['simulation/campaign/simulate.ts', 'Raft cores or whole members'],
-    cql: ['simulation/cql/simulate-cql.ts', 'servers over a model of a CQL database'],
+    '': ['stress/simulation/campaign/simulate.ts', 'Raft cores or whole members'],
+    cql: ['stress/simulation/cql/simulate-cql.ts', 'servers over a model of a CQL database'],
   },
 };
 

@@ -59,14 +59,14 @@ it('lists the same files in parts as in one piece', () => {
     withoutPrograms('run-all.ts', '--list', ...args)
       .stdout.split('\n')
       .filter((line) => line !== '');
-  expect(list()).toContain('test/e2e/kubernetes.test.ts');
+  expect(list()).toContain('test/acceptance/e2e/kubernetes.test.ts');
   expect([...list('--part', '1/2'), ...list('--part', '2/2')].sort()).toEqual(list().sort());
 });
 
 it('prints the selection of CI, and how to run the rest', () => {
   const options = { env: { ...process.env, TEST_BASE: 'HEAD' }, cwd: ROOT, encoding: 'utf8' } as const;
   const { status, stdout } = spawnSync('bash', ['.ci/run', '--list'], options);
-  expect(stdout).toMatch(/^core +\d+ s {2}test\/e2e\/killed-leader\.test\.ts$/m);
+  expect(stdout).toMatch(/^core +\d+ s {2}test\/acceptance\/e2e\/killed-leader\.test\.ts$/m);
   expect(status).toBe(0);
   const [, count, command = ''] = /leaves out (\d+) files\. To run them: (.*)/.exec(stdout) ?? [];
   expect(command).toBe('TEST_BASE=HEAD npm run test:selected -- --rest');

@@ -17,7 +17,7 @@ const FAILURE_CHARACTERS = 600;
 /** A command may name hundreds of files. */
 const COMMAND_CHARACTERS = 500;
 /** The data of these tests is no part of the repository, so CI may skip them. */
-export const NEEDS_OUTSIDE_DATA: readonly string[] = ['test/raft/conformance.system.test.ts'];
+export const NEEDS_OUTSIDE_DATA: readonly string[] = ['test/contract/raft/conformance.system.test.ts'];
 
 /** A run of projects of `vitest.config.ts`. */
 interface Tests {
@@ -164,7 +164,9 @@ export function finish(steps: readonly Step[], remark = ''): void {
 }
 
 function foldersOf(files: readonly Timed[]): Timed[] {
-  const folders = Map.groupBy(files, ({ name }) => name.split('/', 2).join('/'));
+  const folders = Map.groupBy(files, ({ name }) =>
+    name.split('/', /^test\/(acceptance|stress)\//.test(name) ? 3 : 2).join('/'),
+  );
   return Array.from(folders, ([name, some]) => ({ name, millis: some.reduce((sum, { millis }) => sum + millis, 0) }));
 }
 

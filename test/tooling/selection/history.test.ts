@@ -79,7 +79,8 @@ it('selects the tests of at least 24 of the last 30 fixes of 0.7.0 from their pr
     const names = [...quick.flatMap(({ include }) => include), ...selected.map(({ path }) => path)].map(nameOf);
     // A fix counts only if all its tests run, apart from those of the long tier.
     const lacking = tests.filter((path) => !names.includes(nameOf(path)));
-    const isFound = lacking.length < tests.length && lacking.every((path) => /\.long\.|^test\/cql\//.test(path));
+    const isFound =
+      lacking.length < tests.length && lacking.every((path) => /\.long\.|^test\/acceptance\/cql\//.test(path));
     return isFound ? [] : [`${line}: ${lacking.join(', ')}`];
   });
   console.log(`${fixes.length - missed.length} of ${fixes.length} are found; missed:\n${missed.join('\n')}`);

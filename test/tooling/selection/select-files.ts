@@ -26,7 +26,11 @@ const isBelow = (path: string, prefixes: readonly string[]): boolean =>
 /** The tests that load a file of `test`. Programs and fixtures belong to the tests beside them. */
 function testsOfSharedFile(shared: string): string[] {
   let tests = usersOf((path) => path === shared);
-  for (let folder = dirname(shared); tests.length === 0 && folder !== 'test'; folder = dirname(folder)) {
+  for (
+    let folder = dirname(shared);
+    tests.length === 0 && !/^test(\/acceptance|\/stress)?$/.test(folder);
+    folder = dirname(folder)
+  ) {
     tests = PATHS.filter((path) => path.startsWith(`${folder}/`));
   }
   return tests;

@@ -21,7 +21,11 @@ function selectedByPath(path: string): string[] {
 }
 
 describe('the selection', () => {
-  const [crash, groups, page] = ['test/crash/crash.test.ts', 'test/cli/groups.test.ts', 'test/page/page.test.ts'];
+  const [crash, groups, page] = [
+    'test/stress/crash/crash.test.ts',
+    'test/acceptance/cli/groups.test.ts',
+    'test/acceptance/page/page.test.ts',
+  ];
 
   it('has the core and new files, even without a budget', () => {
     const files = [file(crash, 100), file('test/new.test.ts', 10, true), file(groups, 1)];
@@ -48,10 +52,10 @@ describe('the selection', () => {
   });
 
   it.each([
-    ['product code', 'operator/plan/plan.ts', 'test/simulation/operator/plan-properties.test.ts'],
-    ['a chart', 'charts/graveyar-db/values.yaml', 'test/e2e/kubernetes.test.ts'],
-    ['code that a test loads', 'test/page/forget-tasks.ts', page],
-    ['a program that a test starts', 'test/e2e/run-kubernetes.ts', 'test/e2e/kubernetes.test.ts'],
+    ['product code', 'operator/plan/plan.ts', 'test/stress/simulation/operator/plan-properties.test.ts'],
+    ['a chart', 'charts/graveyar-db/values.yaml', 'test/acceptance/e2e/kubernetes.test.ts'],
+    ['code that a test loads', 'test/acceptance/page/forget-tasks.ts', page],
+    ['a program that a test starts', 'test/acceptance/e2e/run-kubernetes.ts', 'test/acceptance/e2e/kubernetes.test.ts'],
     ['a fixture', 'test/integration/cql/fixtures/new.json', 'test/integration/cql/differing-replicas.test.ts'],
   ])('follows a change of %s', (_, path, test) => {
     expect(selectedByPath(path)).toContain(test);

@@ -5,7 +5,7 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { MiB } from '../../../../src/lib/sizes.ts';
-import { memoryGroup } from '../../../abuse/memory-group.ts';
+import { memoryGroup } from '../../../stress/abuse/memory-group.ts';
 import { evictFiles } from '../../../support/disk/slow-volume.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { startPostgres } from '../../../support/processes/postgres.ts';

@@ -7,9 +7,9 @@ import type { Observed, ObservedArchive } from '../../../../operator/plan/observ
 import { SETTLED_REQUEUE_MILLIS } from '../../../../operator/plan/action.ts';
 import { plan } from '../../../../operator/plan/plan.ts';
 import { defined } from '../../../../src/lib/assert.ts';
-import { member, planned, silent, stepOf } from '../../../simulation/operator/plan-rows.ts';
-import { CLUSTER_ID, observedScene } from '../../../simulation/operator/scene.ts';
-import type { Scene, SceneMember } from '../../../simulation/operator/scene.ts';
+import { member, planned, silent, stepOf } from '../../../stress/simulation/operator/plan-rows.ts';
+import { CLUSTER_ID, observedScene } from '../../../stress/simulation/operator/scene.ts';
+import type { Scene, SceneMember } from '../../../stress/simulation/operator/scene.ts';
 
 const conditionOf = ({ conditions }: ClusterStatus, wanted: string) => conditions?.find(({ type }) => type === wanted);
 

@@ -9,7 +9,7 @@ import { plan } from '../../../../operator/plan/plan.ts';
 import { CLIENTS_MILLIS, nextTls } from '../../../../operator/plan/certificate-move.ts';
 import type { FoundAuthorities, MoveFacts } from '../../../../operator/plan/certificate-move.ts';
 import { bundlesOf, tlsOf, wantedSecrets } from '../../../../operator/resources/security.ts';
-import { observedScene } from '../../../simulation/operator/scene.ts';
+import { observedScene } from '../../../stress/simulation/operator/scene.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';
 import { podOf, settingsOf } from '../../../support/operator/every-cluster.ts';
 

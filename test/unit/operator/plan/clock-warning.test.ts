@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 import { answerOf } from '../../../../operator/observe/members/query-members.ts';
 import type { ClusterState } from '../../../../src/client/index.ts';
-import { member, planned } from '../../../simulation/operator/plan-rows.ts';
-import { observedScene } from '../../../simulation/operator/scene.ts';
+import { member, planned } from '../../../stress/simulation/operator/plan-rows.ts';
+import { observedScene } from '../../../stress/simulation/operator/scene.ts';
 
 it('a warning names a wrong clock once, with its jump, and the cluster stays ready', () => {
   const scene = { members: [member(1), member(2), member(3)] };

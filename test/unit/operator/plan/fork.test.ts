@@ -4,8 +4,8 @@ import { describe, expect, it } from 'vitest';
 import { memberStatefulSet } from '../../../../operator/resources/member-stateful-set.ts';
 import { templateHash } from '../../../../operator/resources/pod-template.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';
-import { member, planned, stepOf } from '../../../simulation/operator/plan-rows.ts';
-import type { Scene } from '../../../simulation/operator/scene.ts';
+import { member, planned, stepOf } from '../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene } from '../../../stress/simulation/operator/scene.ts';
 
 const COPIES = ['foo-1', 'foo-2'];
 /** The claims of the copies, and what else there is. */

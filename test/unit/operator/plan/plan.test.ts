@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
 import { plan } from '../../../../operator/plan/plan.ts';
-import { hold, member, planned, silent, stepOf, three } from '../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../simulation/operator/scene.ts';
-import { CLUSTER_ID, observedScene } from '../../../simulation/operator/scene.ts';
+import { hold, member, planned, silent, stepOf, three } from '../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../stress/simulation/operator/scene.ts';
+import { CLUSTER_ID, observedScene } from '../../../stress/simulation/operator/scene.ts';
 
 function condition(scene: Scene, type: string): string {
   const found = planned(scene).status.conditions?.find((one) => one.type === type);

@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest';
 import type { BootstrapSource } from '../../../../operator/api/bootstrap.ts';
 import { AWAITED } from '../../../../operator/plan/fork/inspection.ts';
 import type { VolumeContent, VolumeData } from '../../../../operator/plan/fork/inspection.ts';
-import { member, planned, stepOf } from '../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../simulation/operator/scene.ts';
+import { member, planned, stepOf } from '../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../stress/simulation/operator/scene.ts';
 
 const EMPTY: VolumeContent = { kind: 'empty' };
 const ELSEWHERE: VolumeContent = { kind: 'awaited', error: 'no node matches', unschedulable: true };

@@ -1,9 +1,9 @@
 // The problems, conditions and events that the plan reports for observed states.
 import { describe, expect, it } from 'vitest';
 import type { ObservedFailure } from '../../../../operator/plan/observed.ts';
-import { hold, member, planned, three } from '../../../simulation/operator/plan-rows.ts';
-import type { Scene } from '../../../simulation/operator/scene.ts';
-import { CLUSTER_ID } from '../../../simulation/operator/scene.ts';
+import { hold, member, planned, three } from '../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene } from '../../../stress/simulation/operator/scene.ts';
+import { CLUSTER_ID } from '../../../stress/simulation/operator/scene.ts';
 
 /** `<status> <reason>: <message>` */
 function told(scene: Scene, type: string): string {

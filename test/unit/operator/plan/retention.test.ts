@@ -12,8 +12,8 @@ import { memberStatefulSet } from '../../../../operator/resources/member-statefu
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';
 import { ScriptedApi } from '../../../support/operator/scripted-api.ts';
 import { NO_ANSWERS } from '../../../support/operator/no-answers.ts';
-import { member, planned, silent, three } from '../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../simulation/operator/scene.ts';
+import { member, planned, silent, three } from '../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../stress/simulation/operator/scene.ts';
 
 const toDelete = { resource: { whenDeleted: 'Delete' } } as const;
 const goes = { claim: { ownedByCluster: true } } as const;

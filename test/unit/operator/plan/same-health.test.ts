@@ -5,9 +5,9 @@ import type { ClusterState } from '../../../../src/client/index.ts';
 import { statusText } from '../../../../src/cli/cluster/status-text.ts';
 import type { MemberAnswer, Observed } from '../../../../operator/plan/observed.ts';
 import { plan } from '../../../../operator/plan/plan.ts';
-import { member } from '../../../simulation/operator/plan-rows.ts';
-import type { SceneMember } from '../../../simulation/operator/scene.ts';
-import { observedScene } from '../../../simulation/operator/scene.ts';
+import { member } from '../../../stress/simulation/operator/plan-rows.ts';
+import type { SceneMember } from '../../../stress/simulation/operator/scene.ts';
+import { observedScene } from '../../../stress/simulation/operator/scene.ts';
 
 /**
  * Three members. The parameters are the leader's report on the third one, and its state in

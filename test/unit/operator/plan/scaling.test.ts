@@ -1,7 +1,7 @@
 // The steps that add and remove members, for each observed state of a cluster.
 import { describe } from 'vitest';
-import { hold, member, silent, three } from '../../../simulation/operator/plan-rows.ts';
-import type { SceneMember } from '../../../simulation/operator/scene.ts';
+import { hold, member, silent, three } from '../../../stress/simulation/operator/plan-rows.ts';
+import type { SceneMember } from '../../../stress/simulation/operator/scene.ts';
 
 const five = [...three, member(4), member(5)];
 

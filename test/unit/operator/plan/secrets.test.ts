@@ -10,7 +10,7 @@ import {
 import type { ObservedAuthority, ObservedSecrets } from '../../../../operator/plan/secrets.ts';
 import type { Observed } from '../../../../operator/plan/observed.ts';
 import { plan } from '../../../../operator/plan/plan.ts';
-import { observedScene } from '../../../simulation/operator/scene.ts';
+import { observedScene } from '../../../stress/simulation/operator/scene.ts';
 
 const DAY = 24 * 3_600_000;
 const YEAR = 365 * DAY;

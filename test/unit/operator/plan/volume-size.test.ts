@@ -6,9 +6,9 @@ import type {
   ObservedResource,
   ObservedStatefulSet,
 } from '../../../../operator/plan/observed.ts';
-import { hold, member, planned, silent, stepOf, three } from '../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../simulation/operator/scene.ts';
-import { CLUSTER_ID } from '../../../simulation/operator/scene.ts';
+import { hold, member, planned, silent, stepOf, three } from '../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../stress/simulation/operator/scene.ts';
+import { CLUSTER_ID } from '../../../stress/simulation/operator/scene.ts';
 
 const wanted = (storageBytes: number, reachedBytes: number | null = 1000): { resource: Partial<ObservedResource> } => ({
   resource: { storageBytes, reachedBytes },

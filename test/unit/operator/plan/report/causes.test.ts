@@ -1,8 +1,8 @@
 // The status tells what the operator cannot see from what is down, and gives the known causes.
 import { describe, expect, it } from 'vitest';
-import { member, planned, three } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../../simulation/operator/scene.ts';
-import { observedScene } from '../../../../simulation/operator/scene.ts';
+import { member, planned, three } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../../stress/simulation/operator/scene.ts';
+import { observedScene } from '../../../../stress/simulation/operator/scene.ts';
 
 function told(scene: Scene, type: string): string {
   const found = planned(scene).status.conditions?.find((one) => one.type === type);

@@ -1,7 +1,7 @@
 // Without a majority, the status names the way out, and what it costs.
 import { expect, it } from 'vitest';
-import { member, planned, silent } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../../simulation/operator/scene.ts';
+import { member, planned, silent } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../../stress/simulation/operator/scene.ts';
 
 const emptied = [member(2, { answers: 'waiting' }), member(3, { answers: 'waiting' })];
 const gone = [2, 3].map((number) => member(number, { answers: 'silent', pod: null, statefulSet: null, claim: null }));

@@ -1,8 +1,8 @@
 // Ready, Reconciling and Stalled over time.
 import { expect, it } from 'vitest';
 import { PERSISTENT_PROBLEM_MILLIS, TRANSIENT_PROBLEM_MILLIS } from '../../../../../operator/plan/report/readiness.ts';
-import { member, planned, silent, three } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene } from '../../../../simulation/operator/scene.ts';
+import { member, planned, silent, three } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene } from '../../../../stress/simulation/operator/scene.ts';
 
 const START = Date.parse('2026-05-04T03:00:00Z');
 

@@ -1,8 +1,8 @@
 // A stuck member keeps its pod, its vote and its volume, and the status names the cause.
 import { describe, expect, it } from 'vitest';
 import { STUCK_CAUSES } from '../../../../../src/domain/stuck-member.ts';
-import { member, planned, stepOf, three } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene } from '../../../../simulation/operator/scene.ts';
+import { member, planned, stepOf, three } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene } from '../../../../stress/simulation/operator/scene.ts';
 
 const conditionOf = (scene: Scene, type: string): unknown =>
   planned(scene).status.conditions?.find((condition) => condition.type === type);

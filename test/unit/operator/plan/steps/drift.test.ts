@@ -1,7 +1,7 @@
 // How the operator reverts edits of the members' objects.
 import { describe, expect, it } from 'vitest';
-import { hold, member, planned, silent, three } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene } from '../../../../simulation/operator/scene.ts';
+import { hold, member, planned, silent, three } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene } from '../../../../stress/simulation/operator/scene.ts';
 
 const restored = (scene: Scene): string[] =>
   planned(scene).maintenance.flatMap((one) =>

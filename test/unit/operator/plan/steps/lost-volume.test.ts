@@ -1,7 +1,7 @@
 // The plan for volumes that are lost or being deleted: the next step for each observed state.
 import { describe, expect, it } from 'vitest';
-import { hold, member, planned, silent, three } from '../../../../simulation/operator/plan-rows.ts';
-import type { SceneMember } from '../../../../simulation/operator/scene.ts';
+import { hold, member, planned, silent, three } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { SceneMember } from '../../../../stress/simulation/operator/scene.ts';
 
 describe('a lost volume', () => {
   const lost = (id = 201): SceneMember => member(2, { id, role: 'none' });

@@ -1,7 +1,7 @@
 // Updates and drains of a cluster whose members are sick.
 import { describe, expect, it } from 'vitest';
-import { hold, member, planned, silent } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../../simulation/operator/scene.ts';
+import { hold, member, planned, silent } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../../stress/simulation/operator/scene.ts';
 
 type Fault = Partial<SceneMember>;
 const unready = { pod: { state: 'running', overdue: true } } as const;

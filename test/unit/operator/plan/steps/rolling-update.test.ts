@@ -1,6 +1,6 @@
 // The order in which members restart with a new template.
 import { describe } from 'vitest';
-import { hold, member, silent, three } from '../../../../simulation/operator/plan-rows.ts';
+import { hold, member, silent, three } from '../../../../stress/simulation/operator/plan-rows.ts';
 
 const old = { pod: { templateHash: 'old' }, statefulSet: { templateHash: 'old' } };
 const oldPod = { pod: { templateHash: 'old' } };

@@ -4,9 +4,9 @@ import type { ClusterStatus } from '../../../../../operator/api/cluster-status.t
 import type { MemberAnswer, Observed } from '../../../../../operator/plan/observed.ts';
 import { RESUME_MILLIS } from '../../../../../operator/plan/steps/hibernation.ts';
 import { certificateHosts } from '../../../../../operator/resources/security.ts';
-import { member, planned, silent, stepOf, three } from '../../../../simulation/operator/plan-rows.ts';
-import { observedScene } from '../../../../simulation/operator/scene.ts';
-import type { Scene, SceneMember } from '../../../../simulation/operator/scene.ts';
+import { member, planned, silent, stepOf, three } from '../../../../stress/simulation/operator/plan-rows.ts';
+import { observedScene } from '../../../../stress/simulation/operator/scene.ts';
+import type { Scene, SceneMember } from '../../../../stress/simulation/operator/scene.ts';
 import { clusterWith } from '../../../../support/operator/cluster-specs.ts';
 
 const FOLLOWS = { primaryDomain: 'east.test', host: 'foo-0-0.west.test' };

@@ -1,6 +1,6 @@
 // A changed storage class reaches claims without a volume, and volumes that are being replaced.
-import { hold, member, three } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../../simulation/operator/scene.ts';
+import { hold, member, three } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../../stress/simulation/operator/scene.ts';
 
 const other = { otherClass: true } as const;
 const pending = { role: 'none', answers: 'silent', pod: { state: 'unscheduled' } } as const;

@@ -1,8 +1,8 @@
 // Pods that are unready for a cause outside the server: a sidecar, a gate, or too little memory.
 import { describe, expect, it } from 'vitest';
 import { STEADY_MILLIS } from '../../../../../operator/plan/steps/leadership-transfer.ts';
-import { member, planned, stepOf, three } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene } from '../../../../simulation/operator/scene.ts';
+import { member, planned, stepOf, three } from '../../../../stress/simulation/operator/plan-rows.ts';
+import type { Scene } from '../../../../stress/simulation/operator/scene.ts';
 
 const unready = { state: 'running', serverReady: true, unreadyCause: 'unready: [proxy]' } as const;
 const conditionOf = (scene: Scene, type: string) => planned(scene).status.conditions?.find((one) => one.type === type);

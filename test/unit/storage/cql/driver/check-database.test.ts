@@ -1,6 +1,6 @@
 // The checks for databases that the tests cannot start: old or unsafe ones. Their answers are
-// imitated. `test/cluster/cassandra.system.test.ts` has the other checks, and
-// `test/cli/scylla.test.ts` those of ScyllaDB.
+// imitated. `test/acceptance/cluster/cassandra.system.test.ts` has the other checks, and
+// `test/acceptance/cli/scylla.test.ts` those of ScyllaDB.
 import { expect, it } from 'vitest';
 import { checkDatabase } from '../../../../../src/storage/cql/driver/check-database.ts';
 import { asFailure } from '../../../../../src/storage/cql/driver/driver-failure.ts';

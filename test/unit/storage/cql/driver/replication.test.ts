@@ -1,5 +1,5 @@
-// What a session does after a change of the replication. `test/cql/outage.test.ts` changes it on
-// real nodes.
+// What a session does after a change of the replication. `test/acceptance/cql/outage.test.ts`
+// changes it on real nodes.
 import { Client, types } from 'cassandra-driver';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { CqlConnection } from '../../../../../src/storage/cql/driver/cql-connection.ts';

@@ -1,5 +1,5 @@
-// The driver must not replace its control connection twice at once. `test/cql/cassandra.test.ts`
-// provokes the race in the real driver.
+// The driver must not replace its control connection twice at once.
+// `test/acceptance/cql/cassandra.test.ts` provokes the race in the real driver.
 import { expect, it } from 'vitest';
 import { refreshSerially } from '../../../../../src/storage/cql/driver/serial-refresh.ts';
 import type { ControlConnection } from '../../../../../src/storage/cql/driver/serial-refresh.ts';

@@ -106,7 +106,8 @@ async function fill(archive: Archive, source: ArchiveSource, options: AppendOpti
   } finally {
     await Promise.allSettled(writes);
   }
-  if (archive.end === from && from < to) throw new BackupError('UNAVAILABLE', `the store sent nothing at ${from}`);
+  if (archive.end === from && from < to)
+    throw new BackupError('UNAVAILABLE', `the store sent no events from position ${from}`);
 }
 
 /**

@@ -47,7 +47,7 @@ export async function readChecked<T>(
 }
 
 function damaged({ url }: BackupTarget, path: string): ArchiveDamage {
-  return new ArchiveDamage(`${url}/${path} is damaged: it was cut, altered or renamed`, path.split('/').at(-1));
+  return new ArchiveDamage(`${url}/${path} is damaged: it was truncated, altered or renamed`, path.split('/').at(-1));
 }
 
 export class ArchiveFiles {

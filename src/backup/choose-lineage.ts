@@ -105,7 +105,9 @@ export async function openNewest(target: BackupTarget, wanted: Wanted, tell: (te
   // A trial copy looks the same as a promoted standby whose old primary has returned.
   const fork = lives.findLast(({ archive }) => isLiveForkOf(lineage, archive))?.archive.manifest.lineage;
   if (fork !== undefined) {
-    tell(`this leaves out the events of a fork; if that fork has replaced the store, pass --lineage ${fork}`);
+    tell(
+      `the chosen lineage lacks the events of one of its forks; if that fork has replaced the store, pass --lineage ${fork}`,
+    );
   }
   assertKey(target, newest.archive.manifest, wanted.key);
   return newest.archive;
@@ -168,9 +170,11 @@ function doubtAbout(newest: Life, { archive, began, active }: Life): string | nu
   if (sharedEvents(newest.archive.manifest, manifest) < 0) return 'are unrelated';
   const isAncestor = newest.archive.manifest.ancestors.some(({ lineage }) => lineage === manifest.lineage);
   if (!isAncestor && reach > (links.at(-1)?.to ?? 0))
-    return 'cannot be compared, because the newest files of the second are missing';
+    return 'cannot be compared, because the newest files of the second lineage are missing';
   const wentOn = active > newest.began && newest.active - active < ALONE_MICROS;
   // A quiet store takes no events, but its backups still note the time.
   const outlived = currentAt(archive) > Math.max(newest.active, currentAt(newest.archive));
-  return began < newest.began && (wentOn || outlived) ? 'ran side by side, so the first may be a trial copy' : null;
+  return began < newest.began && (wentOn || outlived)
+    ? 'were in use at the same time, so the first lineage may be only a test copy of the store'
+    : null;
 }

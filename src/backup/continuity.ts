@@ -143,7 +143,8 @@ export class Continuity {
 
   #mixed(streamId: string, finding: string, position = this.#position): MixedHistories {
     const where = `at position ${position}, the stream ${JSON.stringify(streamId)} ${finding}`;
-    const advice = 'back up each store to a new target; only moments before the second store wrote can be restored';
+    const advice =
+      'back up each store to a new target; you can restore only to points in time before the second store began to write';
     return new MixedHistories(`two stores have written to the archive in ${this.#url}: ${where}; ${advice}`, position);
   }
 }

@@ -61,7 +61,9 @@ export async function createBackup(
   for (;;) {
     try {
       const report = await bringUpToDate(archive, current, options);
-      const repairs = [...repaired].map((damage) => `${damage}; its positions were written again from the store`);
+      const repairs = [...repaired].map(
+        (damage) => `${damage}; the affected events were backed up again from the store`,
+      );
       return { ...report, warnings: [...repairs, ...report.warnings] };
     } catch (error) {
       const isRepairable =
@@ -84,13 +86,16 @@ async function bringUpToDate(
   for (let round = 0; round === 0 || (gapsOf(archive).at(-1)?.to ?? 0) > archive.end; round += 1) {
     if (round === ROUNDS_MAX) {
       const advice = 'back up again, from a member that is up to date and with a higher rate';
-      throw new BackupError('UNAVAILABLE', `the archive lacks events that explain its removed ones: ${advice}`);
+      throw new BackupError(
+        'UNAVAILABLE',
+        `the end of the archive cannot be restored, because the store reclaimed events during the backup, and the archive lacks the later events that caused their removal: ${advice}`,
+      );
     }
     const source = { ...(await current()), renewed: current };
     if (source.end < reach) {
       throw new BackupError(
         'IDENTITY_CONFLICT',
-        `the archive has ${reach} events, but the store only ${source.end}: back up a member that is up to date; if the store was rolled back, give it a new lineage with "graveyar cluster fork"`,
+        `the archive has ${reach} events, but the store has only ${source.end}: back up a member that is up to date; if the store was rolled back, give it a new lineage with "graveyar cluster fork"`,
       );
     }
     const appended = await appendRecords(archive, paced(source, start, target.signal, options));

@@ -26,7 +26,10 @@ class MisnamedFolder extends BackupError {
   readonly lineage: string;
 
   constructor(where: string, lineage: string) {
-    super('STORAGE_CORRUPT', `${where} was copied or renamed: as an archive, its name must be ${folderOf(lineage)}`);
+    super(
+      'STORAGE_CORRUPT',
+      `${where} was copied or renamed: to be used as an archive, the folder must be named ${folderOf(lineage)}`,
+    );
     this.lineage = lineage;
   }
 }
@@ -41,7 +44,10 @@ export interface Survey {
 export async function surveyTarget(target: BackupTarget): Promise<Survey> {
   const { files, folders } = await target.list('');
   if (files.some(({ name }) => MANIFEST_NAME.test(name))) {
-    throw new BackupError('INVALID_ARGUMENT', `${target.url} is the folder of one lineage: name the folder above it`);
+    throw new BackupError(
+      'INVALID_ARGUMENT',
+      `${target.url} is the folder of one lineage: use its parent folder as the target`,
+    );
   }
   const manifests: ArchiveManifest[] = [];
   const failures = new Map<string, BackupError>();
@@ -157,7 +163,7 @@ async function assertKeyFits(target: BackupTarget, lineage: string, key: Uint8Ar
   }
   throw new BackupError(
     'PERMISSION_DENIED',
-    `${target.url}/${folderOf(lineage)} has no intact manifest, and its files do not open ${key === null ? 'without a key' : 'with this key'}: use the key file that wrote them, or remove the folder`,
+    `${target.url}/${folderOf(lineage)} has no intact manifest, and its files cannot be read ${key === null ? 'without a key' : 'with this key'}: use the key file that wrote them, or remove the folder`,
   );
 }
 
@@ -181,7 +187,7 @@ async function create(
   if (manifest !== null) return manifest;
   throw new BackupError(
     'UNAVAILABLE',
-    `${target.url}/${folder} lacks the manifest that was just written: another process uses another key, or the endpoint is no object store`,
+    `${target.url}/${folder} lacks the manifest that was just written: another process writes there with a different key, or the endpoint is not an object store`,
   );
 }
 

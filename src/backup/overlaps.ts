@@ -23,7 +23,7 @@ export async function assertOneHistory(archive: Archive, end = Infinity): Promis
       if (position === null) agreeing.getOrInsert(file, new Set()).add(higher.name);
       else if (position < end) {
         throw new MixedHistories(
-          `two stores with lineage ${archive.manifest.lineage} have written to ${archive.target.url}: the files ${file.name} and ${higher.name} have different events at position ${position}; stop the copy, and move its files away, or use a new target`,
+          `two stores with lineage ${archive.manifest.lineage} have written to ${archive.target.url}: the files ${file.name} and ${higher.name} have different events at position ${position}; stop the store that is a copy, and move its files out of the archive, or use a new target`,
           position,
         );
       }

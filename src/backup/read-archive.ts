@@ -38,7 +38,10 @@ export function readArchive(archive: Archive, end = archive.end, applied?: Appli
   const wasRestorable = !archive.links.some(({ file }) => isWrong(file));
   const checked = (file: RecordFile): boolean => {
     if (!wasRestorable || !isWrong(file)) return true;
-    throw new BackupError('BEYOND_END', `the moment at position ${end} was pruned meanwhile: choose a later one`);
+    throw new BackupError(
+      'BEYOND_END',
+      `position ${end} can no longer be restored, because the archive was pruned while it was being read: choose a later point in time`,
+    );
   };
   return {
     end,

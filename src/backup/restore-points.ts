@@ -66,7 +66,7 @@ export function resolveRestorePoint(
     if ((wanted === null || position > end) && end < (archive.mark('end')?.position ?? 0)) {
       throw new BackupError(
         'STORAGE_CORRUPT',
-        `${archive.target.url} lacks the file with position ${end}: put it back, choose a moment up to that position, or restore with --salvage`,
+        `${archive.target.url} lacks the file with position ${end}: put the file back, restore to that position or an earlier one, or restore with --salvage`,
       );
     }
     const moment = position > end ? null : await restorePointAt(archive, position);
@@ -126,7 +126,7 @@ export function shortfallOf({ files, reach }: Archive): readonly string[] {
   const known = files.reduce((end, { erasedBelow }) => Math.max(end, erasedBelow), 0);
   if (known <= reach) return [];
   return [
-    `the store had at least ${known} events, but the archive ends at ${reach}: a backup runs, or was interrupted`,
+    `the store had at least ${known} events, but the archive ends at ${reach}: a backup is running, or was interrupted`,
   ];
 }
 
@@ -175,12 +175,16 @@ async function refusal(
     nearest.push(from === 0 ? formatEventTime(fromTime) : `${formatEventTime(fromTime)} (position ${from})`);
   }
   if (wanted === null || nearest.length === 0) {
-    return new BackupError('BEYOND_END', `${archive.target.url} has no restorable moment yet: complete a backup first`);
+    return new BackupError(
+      'BEYOND_END',
+      `${archive.target.url} has no restorable point in time yet: complete a backup first`,
+    );
   }
   const what = 'time' in wanted ? formatEventTime(wanted.time) : `position ${wanted.position}`;
-  const removed = position === 0 ? 'the store had no events yet' : 'events of that moment were reclaimed or pruned';
-  const why = position > archive.end ? 'the archive ends before it' : removed;
-  const choice = `the nearest restorable ${nearest.length === 1 ? 'moment is' : 'moments are'} ${nearest.join(' and ')}`;
+  const removed =
+    position === 0 ? 'the store had no events yet' : 'events that existed at that time were reclaimed or pruned';
+  const why = position > archive.end ? 'the archive ends before that point' : removed;
+  const choice = `the nearest restorable ${nearest.length === 1 ? 'point in time is' : 'points in time are'} ${nearest.join(' and ')}`;
   const message = `${what} cannot be restored: ${why}; ${choice}`;
   return before !== undefined && after !== undefined
     ? new MomentInGap(message)

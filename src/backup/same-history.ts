@@ -127,7 +127,7 @@ function differentAt({ target }: Archive, position: number): BackupError {
 
 /** Returns the error for a store that lacks events of its archive. */
 export function rolledBack(finding: string): BackupError {
-  const cause = 'the store was rolled back, or is another one with the same name';
-  const advice = 'give it a new lineage with "graveyar cluster fork", or use a new target';
+  const cause = 'the store was rolled back, or is a different store with the same identity';
+  const advice = 'give the store a new lineage with "graveyar cluster fork", or use a new target';
   return new BackupError('IDENTITY_CONFLICT', `${finding}: ${cause}; ${advice}`);
 }

@@ -90,7 +90,7 @@ export interface MemberParts extends Omit<DriverParts, 'failure' | 'votes' | 'qu
 }
 
 const OVERRUN =
-  'the disk is full, so removed events were reclaimed before they were archived: these moments can no longer be restored, unless another member archives them';
+  'the disk is full, so removed events were reclaimed before they were archived: the points in time at which those events existed can no longer be restored, unless another member archives the events';
 
 /** The parts of a running member. */
 export type RunningParts = ReturnType<typeof assembleMember>;
@@ -272,7 +272,9 @@ function assembleIndexBuilder({ state, disk, settings, clock, logger }: MemberPa
     erasedBelow: () => Promise.resolve(reclaimable.erasures.through),
     pauseReason: (bytes) => {
       const { freeBytes = Infinity, reserveBytes = 0 } = disk.report ?? {};
-      return freeBytes - bytes < 2 * reserveBytes ? 'the free space of the disk is below twice its reserve' : null;
+      return freeBytes - bytes < 2 * reserveBytes
+        ? 'the free disk space is less than twice the disk reserve (--disk-reserve)'
+        : null;
     },
     isOnByDefault: true,
     shape: settings.runShape,

@@ -85,7 +85,7 @@ export class Quarantine {
     const { hasOthers, logger } = this.#parts;
     if (!knowsOthers && !hasOthers()) {
       if (!this.#tolerated.has(reason.kind)) {
-        logger.error("this member's data is not sound, but no other voter can take over: it keeps serving", {
+        logger.error("this member's data cannot be trusted, but no other voter can take over: it keeps serving", {
           ...reason,
         });
       }
@@ -177,7 +177,7 @@ export class Quarantine {
     this.#parts.noteDamage(text).catch((error: unknown) => {
       this.#noted = null;
       this.#parts.logger.warn(
-        'the reason for the quarantine was not recorded: a start before it is would not know it',
+        'the reason for the quarantine could not be saved to disk: this member forgets the reason if it restarts before a later attempt succeeds',
         {
           error,
         },

@@ -28,10 +28,13 @@ export function recoverState(
     const index = (await readMeta(flushed, statePath).finally(() => flushed.close()))?.applied.index ?? 0;
     const { problems, lastIndex } = await inspectRaftLog(nodeFileSystem, logPath, identity.logId, { index });
     if (problems[0] !== undefined) throw new StoreError('STORAGE_CORRUPT', problems[0], { path: logPath, advice });
-    logger.warn('the state has lost unsynced writes, as after a power loss: they are repeated from the log', {
-      path: statePath,
-      entries: lastIndex - index,
-    });
+    logger.warn(
+      'the RocksDB database has lost writes that were not synced, for example in a power loss: they are replayed from the Raft log',
+      {
+        path: statePath,
+        entries: lastIndex - index,
+      },
+    );
   };
   return openState(statePath, { ...engine, beforeDroppingLogs });
 }

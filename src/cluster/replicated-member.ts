@@ -197,7 +197,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     if (transport === null) return;
     if (driver.configuration.clusterId === null) this.#findCluster(transport);
     else if (!removal.wasMember)
-      logger.warn('this member is not in its configuration: it was removed, or is still being added');
+      logger.warn('this member is not in the member list of its cluster: it was removed, or is still being added');
     removal.start();
   }
 

@@ -87,7 +87,7 @@ export class SelfRepair {
     const others = driver.configuration.members.filter(({ id }) => id !== driver.id);
     const known = new Set([...others.map(({ peerAddress }) => peerAddress), ...addresses]);
     this.#isOver = true;
-    logger.warn('this member gives up its data and joins again with a copy from the others', {
+    logger.warn('this member discards its data and rejoins with a copy from the other members', {
       ...(quarantine.reason ?? { finding: 'its disk is full' }),
       memberId: driver.id,
     });

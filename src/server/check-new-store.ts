@@ -44,11 +44,13 @@ export async function checkNewStore({ archiveTo: url }: Settings, context: NewSt
   };
   const { manifests, unusable, path } = await withDeadline(clock, ANSWER_MILLIS, interrupted, late, look).catch(
     (error: unknown) => {
-      throw notServing(`a new store must first see that --archive-to has no archive: ${errorMessage(error)}`);
+      throw notServing(
+        `cannot check that the target of --archive-to has no archive yet, which is required before a new store is created: ${errorMessage(error)}`,
+      );
     },
   );
   if (manifests.length + unusable.length === 0) return;
-  const message = `no store is created, because ${path} (--archive-to) has the archive of another one: ${ADVICE}`;
+  const message = `no store is created, because ${path} (--archive-to) has the archive of another store: ${ADVICE}`;
   throw new StoreError('IDENTITY_CONFLICT', message, { path, advice: ADVICE });
 }
 

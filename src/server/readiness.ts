@@ -75,7 +75,9 @@ export class Readiness {
 
   /** A limitation of a ready member, in a few words; null: none. */
   get limitation(): string | null {
-    return this.#isDiskFull ? 'the disk of this member is full: new events need a majority with free space' : null;
+    return this.#isDiskFull
+      ? 'the disk of this member is full: appends succeed only while a majority of the voters has free space'
+      : null;
   }
 
   /** Whether {@link stop} was called. */

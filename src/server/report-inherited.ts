@@ -10,9 +10,9 @@ const NAMES_MAX = 100;
 /** This text sorts before every id that begins with `$`. */
 const BEFORE_SYSTEM_IDS = '#\u{10ffff}\u{10ffff}';
 const WARNING =
-  'these streams of release 5c81a1b have names that the store now uses itself. Their events stay: they are read and ' +
-  'exported (with authentication, by administrators), and have no effect on the store. They take no appends: to ' +
-  'continue one, export it and import it under another name';
+  'these streams were written by release 5c81a1b, and have names that are now reserved. Their events can still be read and ' +
+  'exported (only by administrators, if authentication is on), and have no effect on the store. Appends are refused: to ' +
+  'continue such a stream, export it and import it under another name';
 
 /** Names the first hundred such streams that this member has applied. Never rejects. */
 export async function reportInherited(store: Pick<Store, 'listStreams'>, logger: Logger): Promise<void> {

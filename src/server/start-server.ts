@@ -212,7 +212,9 @@ async function tryStart(settings: Settings, context: ServerContext): Promise<Sto
     };
   } catch (error) {
     readiness.stop('not started');
-    await stopParts(started, clock, 0, (failure) => logger.warn('a part did not stop cleanly', { error: failure }));
+    await stopParts(started, clock, 0, (failure) =>
+      logger.warn('a component of the server did not stop cleanly after the failed start', { error: failure }),
+    );
     throw error;
   }
 }

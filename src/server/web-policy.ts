@@ -11,7 +11,7 @@ import type { BoundAddress } from '../runtime/net/listen.ts';
 import { whyClosedAt } from '../web/request-guard.ts';
 import type { WebPolicy } from '../web/request-guard.ts';
 
-const ONLY = 'the page and the HTTP API answer only on loopback';
+const ONLY = 'the web page and the HTTP API answer only on loopback';
 
 /** The policy of a server. */
 export function webPolicy(settings: Settings): WebPolicy {

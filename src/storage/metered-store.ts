@@ -26,7 +26,7 @@ const CHUNK_BYTES_MIN = 64 * 1024;
 const FORGETTING = 0.05;
 /** What {@link ReadMeter} runs out of. */
 const MEMORY = 'bytes of memory for responses';
-const FETCHES = 'places for reads of the disk';
+const FETCHES = 'slots for concurrent disk reads';
 /** How long a reader waits for either before it gets OVERLOADED. */
 const WAIT_MILLIS = 10_000;
 /**

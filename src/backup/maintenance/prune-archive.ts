@@ -60,7 +60,7 @@ export async function pruneArchive(archive: Archive, options: PruneOptions): Pro
   await archive.retrying(() => assertOneHistory(archive));
   const { position, rewritten } = await pruneParts(archive, options, (error) => {
     if (!(error instanceof BackupError) || error.code === 'UNAVAILABLE') throw error;
-    warnings.add(`${error.message}; without its summary, a prune reads more files`);
+    warnings.add(`${error.message}; without that summary file, pruning has to read more files`);
     return null;
   });
   await mergeFiles(archive, options.fileBytes);
@@ -68,7 +68,9 @@ export async function pruneArchive(archive: Archive, options: PruneOptions): Pro
   const versions = rewritten === 0 ? null : await archive.target.oldVersions();
   if (versions !== null) warnings.add(versions);
   if (archive.end < archive.reach) {
-    warnings.add(`no file has position ${archive.end}, so later events were not pruned; run "graveyar backup verify"`);
+    warnings.add(
+      `no file of the archive contains position ${archive.end}, so later events were not pruned; run "graveyar backup verify"`,
+    );
   }
   return { position, rewritten, freedBytes: Math.max(0, bytesBefore - size()), warnings: [...warnings] };
 }

@@ -99,13 +99,16 @@ async function follow(archive: Archive, relative: Archive): Promise<ErasureRepor
   const retirement = await retirementOf(relative, archive);
   if (retirement.state !== 'retired') {
     const state = retirement.state === 'grown' ? ', has grown since it was retired,' : '';
-    const keeps = `lineage ${lineage} shares ${counted(shared, 'event')} with this one${state} and keeps their content`;
+    const keeps = `lineage ${lineage} shares ${counted(shared, 'event')} with this lineage${state} and keeps their content even if they are erased here`;
     const command = `graveyar backup retire --from TARGET --lineage ${lineage} --successor ${manifest.lineage}`;
     return { rewritten: 0, warnings: [`${keeps}: if its store is gone for good, run "${command}"`] };
   }
   const { mark } = retirement;
   const leftOut = `the ${counted(relative.end - shared, 'event')} that only lineage ${lineage} has`;
-  const warnings = relative.end > shared ? [`no erasure reaches ${leftOut}, until you remove its folder`] : [];
+  const warnings =
+    relative.end > shared
+      ? [`erasures do not apply to ${leftOut}; to remove that content, remove the folder of that lineage`]
+      : [];
   const erased = await erasedFrom(archive, mark.erased);
   if (erased.additions === 0) return { rewritten: 0, warnings };
   erased.addAll(await originalsOf(erased, archive, { archive: relative, shared }));

@@ -38,7 +38,9 @@ type OnProgress = (done: number, total: number) => void;
 export async function verifyArchive(archive: Archive, onProgress?: OnProgress): Promise<VerifyReport> {
   const { damaged, mixed } = await checkFiles(archive, onProgress);
   const problems = [...damaged.values(), ...(mixed === null ? [] : [mixed.message])];
-  const notes = archive.isLocked ? ['it has another key, so only the digests of its files were checked'] : [];
+  const notes = archive.isLocked
+    ? ['the archive is encrypted with a key that was not given, so only the digests of its files were checked']
+    : [];
   for (const kind of [MARKS, RECORDS] as const) {
     for (const file of await archive.io.list(kind)) {
       const mark = kind === MARKS ? parseMark(file) : null;
@@ -52,8 +54,9 @@ export async function verifyArchive(archive: Archive, onProgress?: OnProgress): 
   findMissing(archive, problems, notes);
   notes.push(...shortfallOf(archive));
   if ((gapsOf(archive).at(-1)?.to ?? 0) > end)
-    notes.push('its end is not restorable: a backup runs, or was interrupted');
-  if (archive.erasedBelow < end) notes.push('erasures are pending: the archiver or the next backup carries them out');
+    notes.push('the end of the archive is not restorable: a backup is running, or was interrupted');
+  if (archive.erasedBelow < end)
+    notes.push('erasures are pending: continuous archiving or the next backup applies them to the archive');
   return { files: files.length, bytes: files.reduce((sum, { bytes }) => sum + bytes, 0), events: end, problems, notes };
 }
 
@@ -126,12 +129,14 @@ async function verifiedItems(
 /** Adds what the listing alone shows to be missing. */
 export function findMissing(archive: Archive, problems: string[], notes: string[]): void {
   const mark = archive.mark('end');
-  if (mark === undefined) problems.push('the end mark is missing, so the newest files may be missing too');
-  else if (mark.erased > (archive.mark('erased')?.position ?? 0)) problems.push('the mark of the erasures is missing');
+  if (mark === undefined)
+    problems.push('the file that marks the end of the archive is missing, so the newest files may be missing too');
+  else if (mark.erased > (archive.mark('erased')?.position ?? 0))
+    problems.push('the file that records the progress of erasures is missing');
   const marked = mark?.position ?? 0;
   for (const { from, to } of archive.missing) {
     const positions = `positions ${from} to ${to - 1}`;
     if (from < marked) problems.push(`the file with ${positions} is missing`);
-    else notes.push(`${positions} are not written yet: a backup runs, or was interrupted`);
+    else notes.push(`${positions} are not written yet: a backup is running, or was interrupted`);
   }
 }

@@ -21,12 +21,12 @@ const ADVICE: readonly (readonly [RegExp, BackupError['code'], string])[] = [
   [
     /NotFound$|^ContainerBeingDeleted$/,
     'INVALID_ARGUMENT',
-    "check the names and that the endpoint is the account's, or create the container",
+    'check the names of the account and the container, and that the endpoint belongs to the account, or create the container',
   ],
   [
     /^Blob(Archived|BeingRehydrated)$/,
     'PERMISSION_DENIED',
-    'rehydrate the blobs, and remove the rule that archives them',
+    'rehydrate the blobs, and remove the lifecycle rule that moves them to the archive tier',
   ],
   [/^BlobImmutable/, 'PERMISSION_DENIED', 'an archive needs a container in which blobs can be removed'],
   [
@@ -36,7 +36,7 @@ const ADVICE: readonly (readonly [RegExp, BackupError['code'], string])[] = [
   ],
   [/^Authorization/, 'PERMISSION_DENIED', 'check that SOURCE may list, read, write and delete blobs'],
   [/Authentication/, 'PERMISSION_DENIED', "check SOURCE, and this machine's clock"],
-  [/^Md5Mismatch$/, 'UNAVAILABLE', 'something on the way alters uploads'],
+  [/^Md5Mismatch$/, 'UNAVAILABLE', 'the upload was altered in transit, for example by a proxy'],
 ];
 
 /** Returns the code with which Azure has refused a request, if it has. */

@@ -48,7 +48,7 @@ class FileProcess {
     const child = fork(entry, { execArgv: [], env, serialization: 'advanced', stdio: 'ignore' });
     this.#child = child;
     const ended = (why: string): void => {
-      this.#fail(`the process for its files has ended: ${why}`);
+      this.#fail(`the child process that accesses the files of the target has ended: ${why}`);
       if (running === this) running = null;
     };
     child.on('exit', (code, signal) => ended(signal ?? `exit code ${code}`));

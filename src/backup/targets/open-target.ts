@@ -55,9 +55,9 @@ function azureLocation(text: string): AzureLocation {
     throw invalid('must not have credentials: set AZURE_STORAGE_SAS_TOKEN or AZURE_STORAGE_KEY');
   }
   const form = 'must be like azure://account/container/prefix, where the';
-  if (!/^[a-z\d]{3,24}$/.test(account)) throw invalid(`${form} account has 3 to 24 small letters or digits`);
+  if (!/^[a-z\d]{3,24}$/.test(account)) throw invalid(`${form} account has 3 to 24 lower-case letters or digits`);
   if (!/^[a-z\d][-a-z\d]{1,61}[a-z\d]$/.test(container)) {
-    throw invalid(`${form} container has 3 to 63 small letters, digits or inner hyphens`);
+    throw invalid(`${form} container has 3 to 63 lower-case letters, digits or inner hyphens`);
   }
   const prefix = prefixOf(path);
   if (/\\|\.\//.test(prefix))

@@ -42,10 +42,11 @@ function explainAnswer({ name, Code }: SdkError, status: number, message: string
   // The SDK keeps the provider's code. Without one, its message is about parsing the answer.
   const answer =
     Code === undefined
-      ? `the answer has status ${status} and no error of S3, so it may be from a proxy or another server`
+      ? `the answer has status ${status} and no S3 error code, so it may be from a proxy or another server`
       : `the provider answered ${status} (${name}: ${message.split('\n')[0] ?? ''})`;
   if (name === 'InvalidObjectState') {
-    const advice = "restore the archive's objects at the provider, and remove the rule that moves them";
+    const advice =
+      "restore the archive's objects at the provider, and remove the lifecycle rule that moves them to cold storage";
     return ['PERMISSION_DENIED', `the object is in cold storage: ${answer}; ${advice}`];
   }
   if (WRONG_KEYS.test(name)) {

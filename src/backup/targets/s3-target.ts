@@ -118,7 +118,7 @@ async function list(client: S3Client, ask: Ask, Bucket: string, Prefix: string):
     const page = await ask('list', 0, async (abortSignal) => {
       const found = await client.send(new ListObjectsV2Command(input), { abortSignal });
       if (found.IsTruncated === true && found.NextContinuationToken === undefined)
-        throw new Error('the listing is cut');
+        throw new Error('the listing is truncated, but has no continuation token');
       return found;
     });
     for (const { Key = '', Size = 0, LastModified } of page.Contents ?? []) {

@@ -163,6 +163,6 @@ export class DiskWatch implements MemberDisk {
 }
 
 const CONSEQUENCES = {
-  full: 'the disk is full: new events need a majority with free space; reads and deletions go on',
-  exhausted: 'the disk is full and its reserve is used up: this member takes no entries',
+  full: 'the disk is full: appends succeed only while a majority of the voters has free space; reads and deletions still work',
+  exhausted: 'the disk is full and its reserve is used up: this member accepts no more Raft log entries',
 } as const;

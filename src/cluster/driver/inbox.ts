@@ -113,7 +113,10 @@ export class Inbox implements MessageReceiver {
     const { node, quarantine, votes, records } = this.#parts;
     if (!quarantine.hasSoundLog) quarantine.assertServing();
     if (records.isTooOld(sender)) throw membershipRefused('the release of the sender is too old');
-    if (!votes.attested) throw notServing('other members have not attested the start of this member yet');
+    if (!votes.attested)
+      throw notServing(
+        'this member has just started, and the other members have not yet confirmed that its data was not rolled back',
+      );
     let decision = checkSnapshot(message, sender, node, clusterId);
     if ('facts' in decision) {
       const refusal = this.#refuseRaise(message, sender);

@@ -101,7 +101,7 @@ export class Handover {
     const id = this.#betterConnected();
     return id === null
       ? this.#followPriority()
-      : this.#handOver(id, 'only that voter reaches a majority that can write');
+      : this.#handOver(id, 'the new leader can reach a majority of voters that can write, and this member cannot');
   }
 
   #betterConnected(): number | null {
@@ -139,7 +139,7 @@ export class Handover {
     if (now - this.#preferred.since < 2 ** doublings * timeouts * driver.electionMillis) return;
     this.#last = { id, at: now, doublings };
     this.#preferred = null;
-    await this.#handOver(id, 'that voter has a higher priority');
+    await this.#handOver(id, 'the new leader has a higher priority');
   }
 
   #bestVoter(): number | null {

@@ -30,7 +30,8 @@ export function whyNoLeader(parts: ObservedParts): string {
   }
   const problem = problemOfVoters(parts);
   if (problem !== null) return problem;
-  if (!votes.attested) return 'this member is still applying its log, or waits for voters to confirm its start';
+  if (!votes.attested)
+    return 'this member is still applying its log, or waits for the voters to confirm that its data was not rolled back';
   return 'all voters answer, but no election succeeds; check their logs, their disks and the network between them, and give them the same --election-timeout and --heartbeat-interval';
 }
 
@@ -58,11 +59,11 @@ function problemOfVoters({ driver, discovery, contacts, reports }: ObservedParts
   // This comes before the next cause, because members do not connect to a member that was removed.
   const unaware = answering.filter((voter) => voter.voters.length > 0 && !voter.voters.includes(driver.id));
   if (unaware.length > 0 && voterIds.includes(driver.id)) {
-    return `this member is no voter in the configuration of ${namesOf(unaware)}; it was removed, or that configuration is outdated: run "graveyar cluster members" there`;
+    return `this member is not a voter in the configuration of ${namesOf(unaware)}; this member was removed, or that configuration is outdated: run "graveyar cluster members" there`;
   }
   const oneWay = answering.filter(({ kind }) => kind === 'one-way');
   if (oneWay.length > 0) {
-    return `this member reaches ${namesOf(oneWay)}, but gets no connection back at ${discovery.self.peerAddress}; if it has moved, set --advertise-peer or correct --initial-members, otherwise check --peer-host and the firewall`;
+    return `this member reaches ${namesOf(oneWay)}, but gets no connection back at ${discovery.self.peerAddress}; if this member has moved, set --advertise-peer or correct --initial-members, otherwise check --peer-host and the firewall`;
   }
   const quarantined = answering.filter(({ id }) => (reports.of(id)?.quarantine ?? null) !== null);
   if (quarantined.length > 0) {
@@ -70,7 +71,7 @@ function problemOfVoters({ driver, discovery, contacts, reports }: ObservedParts
     return `quarantined voters cannot lead, and may be unable to vote; see the log of ${namesOf(quarantined)}${absent}`;
   }
   if (failures === '') return null;
-  return `a voter that this member cannot reach may lead, or may have the newest log; start or repair ${failures}`;
+  return `a voter that this member cannot reach may be the leader, or may have the newest log; start or repair ${failures}`;
 }
 
 function namesOf(members: readonly { readonly name: string }[]): string {

@@ -63,7 +63,7 @@ export function refusalToHeal(
   const other = invitations.find(
     ({ replaces, expiresAt }) => replaces !== id && expiresAt > now && isUnhealed(replaces),
   );
-  if (other !== undefined) return `member ${other.replaces ?? 0} is being healed`;
+  if (other !== undefined) return `member ${other.replaces ?? 0} is already rejoining with a new copy of the data`;
   if (changing) return 'a membership change is in progress';
   const voters = members.filter(({ role }) => role !== 'learner');
   const healthy = voters.filter((one) => one.id !== id && one.healthy && (one.matchIndex ?? 0) >= neededIndex).length;
@@ -102,7 +102,7 @@ export class Healing {
       const refusal = isQuarantined
         ? refusalToHeal(status, driver.configuration.secrets.invitations, id, clock.nowMicros())
         : 'the cluster has no quarantined member with this id';
-      if (refusal !== null) throw membershipRefused(`member ${id} cannot be healed: ${refusal}`);
+      if (refusal !== null) throw membershipRefused(`member ${id} cannot rejoin: ${refusal}`);
     }
     const order = { id };
     this.#orders.add(order);
@@ -137,7 +137,10 @@ export class Healing {
     if (refusal === null) void this.#invite(id);
     else if (this.#logged !== `${id} ${refusal}`) {
       this.#logged = `${id} ${refusal}`;
-      logger.info('a member that needs a new copy keeps its data for now', { memberId: id, reason: refusal });
+      logger.info('a member needs a new copy of the data, but may not discard its own data yet', {
+        memberId: id,
+        reason: refusal,
+      });
     }
     return null;
   }
@@ -152,7 +155,7 @@ export class Healing {
     const { driver, admin, clock, copySize } = this.#parts;
     if (room === undefined) return null;
     if ((copySize.dataBytes ?? Infinity) > room)
-      return 'its disk is too small for the data; delete more, or enlarge it';
+      return 'its disk is too small for the data; delete more streams, or enlarge the disk';
     const { invitations } = driver.configuration.secrets;
     return refusalToHeal(admin.status(), invitations, id, clock.nowMicros(), driver.commitIndex);
   }
@@ -164,9 +167,10 @@ export class Healing {
       const { token } = await admin.invite(VALID_MILLIS, signal, id);
       this.#tokens.set(id, token);
       observer.healed('permitted');
-      logger.info('a member may give up its data and join again', { memberId: id });
+      logger.info('allowed a member to discard its data and rejoin', { memberId: id });
     } catch (error) {
-      if (!signal.aborted) logger.info('no invitation for a member that needs a new copy yet', { memberId: id, error });
+      if (!signal.aborted)
+        logger.info('cannot yet invite a member to rejoin with a new copy of the data', { memberId: id, error });
     } finally {
       this.#inviting = false;
     }
@@ -186,7 +190,7 @@ export class Healing {
   async #complete(): Promise<void> {
     const { admin, clock, observer, logger, signal } = this.#parts;
     this.#completing = true;
-    const task = 'give a healed member its vote';
+    const task = 'make a rejoined member a voter again';
     await keepTrying({ task, clock, logger, signal, pauseMillis: PAUSE_MILLIS }, async () => {
       for (let next = this.#unfinished()[0]; next !== undefined; next = this.#unfinished()[0]) {
         const { from, to } = next;
@@ -194,7 +198,10 @@ export class Healing {
         await admin.replace(from, to, signal);
         this.#tokens.delete(from);
         observer.healed('completed');
-        logger.info('a member is healed: its new copy of the data has the vote', { memberId: to, replaced: from });
+        logger.info('a member has rejoined with a new copy of the data, and is a voter again', {
+          memberId: to,
+          replaced: from,
+        });
         await delay(clock, PAUSE_MILLIS, signal);
       }
     });

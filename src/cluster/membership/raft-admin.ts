@@ -115,7 +115,7 @@ export class RaftAdmin implements ClusterAdmin {
       memberId !== driver.id
         ? `this is member ${driver.id}, not ${memberId}`
         : quarantine.reason === null
-          ? 'this member is not quarantined: its data is sound'
+          ? 'this member is not quarantined: its data is intact'
           : isNeeded
             ? 'this member leads, and no other voter has taken over yet'
             : null;

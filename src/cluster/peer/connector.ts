@@ -93,7 +93,7 @@ export class Connector {
     // Only a greeting shows who listens at the last known address, so guests never use it.
     const connection = await this.#open(peer.address, signal, true);
     try {
-      const expired = (): Error => new Error(`no answer to the greeting within ${describeDuration(HANDSHAKE_MILLIS)}`);
+      const expired = (): Error => new Error(`no answer to the handshake within ${describeDuration(HANDSHAKE_MILLIS)}`);
       const { keyIsProvisional } = await withDeadline(
         this.#options.clock,
         HANDSHAKE_MILLIS,
@@ -147,7 +147,9 @@ export class Connector {
 /** A frame error means that something other than a member listens there. */
 function explain(error: unknown): Error {
   if (error instanceof HttpError) {
-    return refused('the process there speaks gRPC: this is its port for clients, or it runs the first release');
+    return refused(
+      'the process at this address speaks gRPC: this is its port for clients instead of its peer port, or the process runs the first release of graveyar_db',
+    );
   }
   if (error instanceof FrameError) return refused('this is not a peer port');
   return error instanceof Error ? error : new Error(String(error));
@@ -156,7 +158,7 @@ function explain(error: unknown): Error {
 /** A TLS server that refuses its client only closes the connection, without giving a reason. */
 function cutOff(cause: unknown, usesTls: boolean): Error {
   const suspicion = usesTls ? 'refuse the certificate of this member' : 'require TLS';
-  const message = `the other side closed the connection during the greeting: it may ${suspicion}, see its log`;
+  const message = `the other side closed the connection during the handshake: it may ${suspicion}, see its log`;
   const error = new Error(message, { cause });
   return usesTls ? withSubcode(error, 'HANDSHAKE_FAILED') : error;
 }

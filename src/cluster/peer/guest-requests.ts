@@ -61,7 +61,7 @@ export async function answerGuest(
       const own = self().introduction.member.id;
       if (to !== own) throw invalidArgument('to', `is ${to}`, `this member, ${own}`);
       if (clusterKey.length !== KEY_BYTES)
-        throw invalidArgument('cluster_key', 'has another length', `${KEY_BYTES} bytes`);
+        throw invalidArgument('cluster_key', 'has the wrong length', `${KEY_BYTES} bytes`);
       validateText(clusterId, 1, CLUSTER_ID_MAX, () => 'cluster_id');
       await receivers.adoption.adopt({ clusterId, key: clusterKey });
       return answer({ $case: 'adopt', adopt: {} });
@@ -89,7 +89,7 @@ export async function answerToGuest(
 }
 
 function introduce(nonce: Uint8Array, self: TransportSelf): { introduction: Buffer; proof: Buffer } {
-  if (nonce.length !== NONCE_BYTES) throw invalidArgument('nonce', 'has another length', `${NONCE_BYTES} bytes`);
+  if (nonce.length !== NONCE_BYTES) throw invalidArgument('nonce', 'has the wrong length', `${NONCE_BYTES} bytes`);
   const introduction = Buffer.from(IntroductionMessage.encode(toIntroductionMessage(self.introduction)).finish());
   const { credentials } = self;
   const proof = credentials === null ? Buffer.alloc(0) : prove(credentials.key, 'introduction', nonce, introduction);

@@ -36,7 +36,7 @@ export class PeerRegistry {
   add({ from, startId, purpose }: Greeting, connection: FrameConnection): void {
     const member = this.#members.get(from) ?? { startId, connections: new Map<FrameConnection, Purpose>() };
     if (member.startId !== startId) {
-      const advice = 'stop one of the two';
+      const advice = 'stop one of the two processes';
       const message = `another process with the identity of member ${from} is connected: ${advice}`;
       throw new StoreError('IDENTITY_CONFLICT', message, { path: '', advice });
     }

@@ -66,7 +66,10 @@ export class PeerRecords {
     const text = await file.read();
     if (text === null) return records;
     const saved = decodeChecked(text, FILE);
-    if (saved === null) logger.warn('the records of other members are damaged: starting with empty ones');
+    if (saved === null)
+      logger.warn(
+        'the file with which this member detects rolled-back data of other members is damaged: starting with an empty one',
+      );
     for (const { id, acknowledged, featureLevel, ...start } of saved?.peers ?? []) {
       records.#starts.set(id, start);
       records.#acknowledged.set(id, acknowledged);

@@ -321,6 +321,6 @@ export function endOf(log: RaftLogStore): EntryId {
 
 function conflict(reason: string): StoreError<'IDENTITY_CONFLICT'> {
   const advice =
-    'stop one of the two. To make a copy an independent cluster, run "graveyar cluster fork"; to add a member, start it with an empty data directory';
+    'stop one of the two processes. To make a copy an independent cluster, run "graveyar cluster fork"; to add a member, start it with an empty data directory';
   return new StoreError('IDENTITY_CONFLICT', `${reason}: ${advice}`, { path: 'the data directory', advice });
 }

@@ -112,7 +112,7 @@ export class StartReview {
     const floor = votes.dropFloor();
     if (floor === null) return;
     const message =
-      'no leader for too long: this member now votes for candidates that lack entries of an absent member';
+      'there has been no leader for too long: this member now also votes for candidates that lack some Raft log entries of an absent member';
     logger.warn(message, { ...floor });
   }
 

@@ -78,7 +78,7 @@ export class ConnectionGate {
     this.#closed = closed;
     const noRoom = (remote?: RemoteEnd): void => {
       refused();
-      const reason = `the server takes ${max} connections, and fewer from one address`;
+      const reason = `too many connections: the server accepts at most ${max} in total, and fewer from one address`;
       closed(remote?.remoteAddress ?? '', reason, this.#slots.holder);
     };
     this.#slots = new ConnectionSlots(max, noRoom);

@@ -34,7 +34,9 @@ export async function watchRequirement(
   if (authentication || disableAuthentication || admin.status().quarantine !== null) return null;
   const found = new AbortController();
   found.signal.addEventListener('abort', () => {
-    logger.info('the store needs authentication, so this server requires it; --disable-authentication opens the store');
+    logger.info(
+      'the store needs authentication, so this server requires it; --disable-authentication gives every client full access instead',
+    );
   });
   const first = Promise.withResolvers<null>();
   let isUnknown = false;

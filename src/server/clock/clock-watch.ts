@@ -32,10 +32,13 @@ export function watchClock(
     if (!isSteady || Math.abs(ageMicros) <= AHEAD_MICROS) return;
     if (clock.monotonicMillis() < warnedAt + REMINDER_MILLIS) return;
     warnedAt = clock.monotonicMillis();
-    logger.warn('this clock differs from the times of new events, so reads may expire events at the wrong time', {
-      aheadSeconds: Math.round(ageMicros / 1e6),
-      advice: "unless this server is catching up or importing, compare its clock with the leader's",
-    });
+    logger.warn(
+      'the clock of this server differs from the times of new events, so reads may expire events at the wrong time',
+      {
+        aheadSeconds: Math.round(ageMicros / 1e6),
+        advice: "unless this server is catching up or importing, compare its clock with the leader's",
+      },
+    );
   };
   const task = { task: 'compare the clock with new events', clock, logger, signal, pauseMillis: PAUSE_MILLIS };
   return keepRepeating(task, () => Promise.resolve().then(compare));

@@ -46,7 +46,13 @@ export async function keepIdleTime(
   void watchClock(node.admin, { clock, logger, signal: stopped.signal });
   // The time is saved often, so that most of the allowed clock step remains for the downtime.
   const pauseMillis = Math.min(PAUSE_MILLIS_MAX, maxClockStep / 8);
-  const task = { task: 'note the time of an idle store', clock, logger, signal: stopped.signal, pauseMillis };
+  const task = {
+    task: 'save the time at which the store last ran',
+    clock,
+    logger,
+    signal: stopped.signal,
+    pauseMillis,
+  };
   const running = keepRepeating(task, async () => {
     const last = node.admin.status().newestEventAt;
     const isReadOnly = node.writable !== undefined;
@@ -71,7 +77,7 @@ function encodeTime(digits: string): string {
 
 function decodeTime(text: string): number {
   const digits = text.trim();
-  if (!/^\d{1,16}$/.test(digits)) throw new Error('it is no number of microseconds');
+  if (!/^\d{1,16}$/.test(digits)) throw new Error('the saved time is not a number of microseconds');
   const hasChecksum = /\n./.test(text);
   if (hasChecksum && text !== encodeTime(digits)) throw new Error('its checksum is wrong');
   return Number(digits);

@@ -165,7 +165,8 @@ export class LeaderLabel {
   #become(state: PodState): void {
     if (state === this.#state) return;
     this.#state = state;
-    if (state === 'deleted') this.#parts.logger.warn('this pod seems deleted, so it leads only if no other member can');
+    if (state === 'deleted')
+      this.#parts.logger.warn('this pod seems to have been deleted, so this member leads only if no other member can');
     this.#onState(state);
   }
 

@@ -95,7 +95,7 @@ export function openMemoryAccounts(
     const now = clock.monotonicMillis();
     if (now - (loggedAt.get(name) ?? -Infinity) < LOG_PAUSE_MILLIS) return;
     loggedAt.set(name, now);
-    logger.warn(`the memory for ${name} is full: new ones wait or are rejected`, {
+    logger.warn(`the memory for ${name} is full: new ${name} wait or are rejected`, {
       limit,
       lentToProjections: limit - capacity,
       used,

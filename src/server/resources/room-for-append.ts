@@ -33,7 +33,7 @@ export function appendMemoryMax(total: number): number {
 export function refuseTooLarge(bytes: number, total: number): StoreError | null {
   const max = appendMemoryMax(total);
   if (bytes <= max) return null;
-  const problem = `need ${Math.ceil(bytes / MiB)} MiB, if each tag counts ${TAG_OVERHEAD} bytes more than its length`;
+  const problem = `need ${Math.ceil(bytes / MiB)} MiB of memory, including an overhead of ${TAG_OVERHEAD} bytes for each tag`;
   return invalidArgument('events', problem, `${Math.floor(max / MiB)} MiB with this server's memory; split the append`);
 }
 

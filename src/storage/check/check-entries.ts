@@ -133,9 +133,9 @@ async function checkCounts(
     ['eventId', counts.buckets, 'buckets of the event id index'],
     ['type', counts.types, 'type index entries'],
     ['streamHead', counts.streams, 'stream heads'],
-    ['erasure', counts.erasures, 'erasures that are not carried out'],
+    ['erasure', counts.erasures, 'pending erasures'],
   ];
-  if (counts.isConsistent) expected.push(['retention', counts.retentions, 'retentions of streams']);
+  if (counts.isConsistent) expected.push(['retention', counts.retentions, 'retention settings of streams']);
   for (const [kind, wanted, name] of expected) {
     let found = 0;
     const range = kind === 'largeRecord' ? LARGE_RECORDS : kindRange(kind);

@@ -183,7 +183,8 @@ export class FollowedState {
 
   async #untilVisible(position: number): Promise<void> {
     if (position < this.end) return;
-    const expired = (): Error => notServing(`no leader has completed the indexes of position ${position}`);
+    const expired = (): Error =>
+      notServing(`position ${position} is not readable yet, because no leader has finished writing its indexes`);
     const { signal } = new AbortController();
     await withDeadline(this.#parts.clock, VISIBLE_MILLIS, signal, expired, (own) => this.#end.wait(position + 1, own));
   }

@@ -44,7 +44,10 @@ export function cqlIndexStore({ term, tables }: RemovalDatabase): IndexStore {
       if (manifests === 0 && (await reader.readManifest()) === null) {
         await term.ask(() => tables.control.excludeOlder('indexes'));
       }
-      if (manifests + 1 === TERM_STAMPS) term.end(notServing('the term has used up its stamps for indexes'));
+      if (manifests + 1 === TERM_STAMPS)
+        term.end(
+          notServing('this leader has reached the limit of index updates for one term, so a new term must begin'),
+        );
       term.over.throwIfAborted();
       manifests += 1;
       await stamped((stamp) => tables.state.write([{ ...MANIFEST, value }], stamp));

@@ -26,7 +26,7 @@ export class Unanswered extends Error {
   readonly begun: boolean;
 
   constructor(begun: boolean, cause: unknown) {
-    super(cause instanceof Error ? cause.message : 'the database was not asked', { cause });
+    super(cause instanceof Error ? cause.message : 'the request was not sent to the database', { cause });
     this.begun = begun;
   }
 }

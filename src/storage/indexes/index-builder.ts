@@ -268,8 +268,8 @@ export class IndexBuilder implements IndexRemoval {
     const { indexes, pauseReason, logger } = this.#parts;
     const reason = indexes.list.length === 0 ? null : pauseReason(0);
     if (reason !== null && !this.#isPaused)
-      logger.warn('indexes are paused, so reads scan the newer events', { reason });
-    if (reason === null && this.#isPaused) logger.info('indexes are being built again');
+      logger.warn('building indexes is paused, so reads scan the events that are not indexed yet', { reason });
+    if (reason === null && this.#isPaused) logger.info('building indexes has resumed');
     this.#isPaused = reason !== null;
     return this.#isPaused;
   }
@@ -376,7 +376,7 @@ export class IndexBuilder implements IndexRemoval {
   #rebuild(index: ValueIndex, run: Run, reason: string): void {
     index.truncate(run.first);
     this.#needsSweep = true;
-    this.#parts.logger.warn('a part of an index is built again', {
+    this.#parts.logger.warn('a part of an index is being rebuilt', {
       index: index.definition.name,
       from: index.end,
       reason,

@@ -19,7 +19,7 @@ export async function disableDictionaries(session: CqlConnection, warn: (message
     for (const { table, options } of await tablesWithDictionary(session)) {
       await session.define(`ALTER TABLE ${table} WITH compression = ${options.replace(WITH_DICTIONARY, '')}`);
       warn(
-        `the table ${table} no longer uses a compression dictionary, but one that is trained already stays in system.dicts, and can keep erased content: if the table has ever had 1 GiB, copy the store to a new keyspace, and drop this one`,
+        `the table ${table} no longer uses a compression dictionary, but a dictionary that is already trained stays in system.dicts, and can keep erased content: if the table has ever reached 1 GiB, copy the store to a new keyspace, and drop the old keyspace`,
       );
     }
   } catch (error) {

@@ -79,10 +79,14 @@ async function areWhole(path: string, logs: readonly string[], sequence: number)
 async function cutManifest(path: string, size: number, { readOnly }: RecoveryOptions): Promise<void> {
   if (readOnly === true) {
     const reason = 'a power loss has interrupted its last write';
-    throw new StoreError('STORAGE_IO', `cannot read ${path}: ${reason}; start its server, which mends it`, {
-      path,
-      reason,
-    });
+    throw new StoreError(
+      'STORAGE_IO',
+      `cannot read ${path}: ${reason}; start the server on this data directory, which repairs the file`,
+      {
+        path,
+        reason,
+      },
+    );
   }
   const file = await files.open(path, 'write');
   try {

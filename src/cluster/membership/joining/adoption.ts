@@ -65,11 +65,14 @@ export class Adoption implements AdoptionService {
     if (driver.configuration.clusterId !== null)
       throw refused(`this member belongs to cluster ${own?.clusterId ?? ''}`);
     if (own !== null && driver.leaderId !== 0) throw refused(`cluster ${own.clusterId} is about to add this member`);
-    if (this.#checks >= CHECKS_MAX) throw refused('other offers are being checked');
+    if (this.#checks >= CHECKS_MAX)
+      throw refused('this member is still checking other requests to add it to a cluster');
     this.#checks += 1;
     try {
       if (!(await this.#wasAsked(offer))) {
-        throw refused('no member at the addresses that this process was started with knows the key');
+        throw refused(
+          'the request to add this member is from another cluster than the one it was started to join: no member at the configured addresses knows that cluster key',
+        );
       }
     } finally {
       this.#checks -= 1;
@@ -88,7 +91,7 @@ export class Adoption implements AdoptionService {
       const { proven } = await withDeadline(clock, ANSWER_MILLIS, signal, expired, (either) =>
         transport.introduce(address, offer, either),
       );
-      if (!proven) throw refused(`${address} does not know the key`);
+      if (!proven) throw refused(`${address} does not know the cluster key`);
     });
     return Promise.any(proofs).then(
       () => true,

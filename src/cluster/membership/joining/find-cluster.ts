@@ -113,7 +113,7 @@ class Search {
         return;
       } catch (error) {
         const reason = errorMessage(error);
-        this.#logOnce('info', 'asked a member to add this one, without success yet', { address, reason });
+        this.#logOnce('info', 'the request to join the cluster has not succeeded yet', { address, reason });
       }
     }
   }
@@ -126,7 +126,7 @@ class Search {
     const { own } = this.#parts.discovery;
     if (member.name !== expected) {
       const fields = { address, expected, found: member.name };
-      this.#logOnce('warn', 'the member at this address is not the one in the static list', fields);
+      this.#logOnce('warn', 'the member at this address has a different name than in --initial-members', fields);
       return false;
     }
     if (clusterId !== null) {
@@ -138,7 +138,7 @@ class Search {
     }
     if (initialMembers.join() !== own.initialMembers.join()) {
       const fields = { member: member.name, own: own.initialMembers, other: initialMembers };
-      this.#logOnce('warn', 'the static lists of the first members differ: no cluster is created', fields);
+      this.#logOnce('warn', 'the members have different values of --initial-members: no cluster is created', fields);
       return false;
     }
     return true;

@@ -129,7 +129,9 @@ export class Joining {
     configurationWith(this.#parts.driver.configuration, member.id);
     // A copy that is started elsewhere must not redirect the others to itself.
     if (this.#parts.records.isOtherStart(member.id, startId)) {
-      throw membershipRefused(`the other members have not recognised this start of ${member.name} yet`);
+      throw membershipRefused(
+        `the other members have not yet confirmed that this process is ${member.name} and not a copy of it`,
+      );
     }
     const isMade = ({ members }: Configuration): boolean => members.some((known) => isDescribedAs(known, member));
     if (isMade(this.#parts.driver.configuration)) return this.#parts.changes.durable(signal);

@@ -80,7 +80,8 @@ async function checkTables(
   const shown = (await ask(() => readProgress(table))).nextPosition;
   const settled = { tail: (bucket: number) => log.settledTail(bucket) };
   const { next = 0, mark = null } = (await ask(() => newestTail(settled, Math.max(0, shown - 1)))) ?? {};
-  if (next < shown) ofLog.add('gap', `it ends at position ${next}, but servers have shown ${shown} events`);
+  if (next < shown)
+    ofLog.add('gap', `it ends at position ${next}, but servers have already made ${shown} events visible to readers`);
   const pages = new LogPages(log, ask);
   const reader = new CqlReader({ pages, table, ask });
   const keys = new CheckedKeys(new CqlKeyValue({ reader, table, ask }, mark), next);
@@ -113,8 +114,8 @@ async function idleEpoch({ control }: CqlTables, ask: Ask, keyspace: string): Pr
 function inUse(keyspace: string, holder: string | null): StoreError {
   const finding =
     holder === null
-      ? `a server has led the keyspace ${keyspace} during the check`
-      : `the server ${holder} leads the keyspace ${keyspace}, or did so in the last minute`;
+      ? `a server was the leader of the store in the keyspace ${keyspace} during the check`
+      : `the server ${holder} is the leader of the store in the keyspace ${keyspace}, or was in the last minute`;
   const message = `${finding}: stop all its servers, and check again`;
   return new StoreError('STORAGE_LOCKED', message, { path: keyspace, holder });
 }

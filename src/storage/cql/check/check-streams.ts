@@ -37,7 +37,7 @@ export const checkStreams: EntriesCheck = async (view, problems, expected) => {
   const counts = [
     ['head', found.heads, expected.lastRecords, 'listed stream heads'],
     ['index', found.records, expected.records, 'stream index entries'],
-    ['index', found.retentions, expected.retentions, 'listed retentions of streams'],
+    ['index', found.retentions, expected.retentions, 'listed retention settings of streams'],
   ] as const;
   for (const [kind, count, wanted, name] of counts) {
     if (count !== wanted) problems.add(kind, `found ${count} ${name}, expected ${wanted}`);

@@ -30,9 +30,9 @@ export async function followReplication(session: CqlConnection): Promise<string 
   session.readFromAllReplicas(canMiss);
   if (isDeepStrictEqual(recorded, present)) return null;
   const risk = canMiss
-    ? 'a majority can lack acknowledged events, so reads ask all replicas, and are wrong if one does not answer'
+    ? 'a majority of the replicas can lack acknowledged events, so reads ask all replicas, and can be wrong if a replica does not answer'
     : 'replicas can lack acknowledged events';
-  return `the replication of the keyspace ${session.keyspace} has changed from ${describe(recorded)} to ${describe(present)}; until a repair, ${risk}: run a full repair of the keyspace on every node, and only then "graveyar cql init"`;
+  return `the replication of the keyspace ${session.keyspace} has changed from ${describe(recorded)} to ${describe(present)}; until a repair, ${risk}: run a full repair of the keyspace on every node, and only then run "graveyar cql init"`;
 }
 
 /** Records the present replication, unless the keyspace has a record. */

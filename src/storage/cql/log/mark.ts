@@ -40,12 +40,13 @@ export function decodeMark(mark: Uint8Array | null): MetaEntries {
   if (mark === null) return entries;
   const found = mark[0] ?? 0;
   if (found > VERSION) {
-    const message = `the mark of the log has version ${found}, but this version of graveyar reads only up to ${VERSION}: start the newer version that wrote it`;
+    const message = `the metadata of the event log has version ${found}, but this version of graveyar reads only up to ${VERSION}: start the newer version that wrote it`;
     throw new StoreError('STORAGE_FORMAT_TOO_NEW', message, { path: 'the log', found, supported: VERSION });
   }
   for (let at = 1; at < mark.length;) {
     const end = at + HEADER + (at + HEADER <= mark.length ? readU32(mark, at + 1) : 0);
-    if (at + HEADER > mark.length || end > mark.length) throw corruption('mark of the log', 'an entry is cut off');
+    if (at + HEADER > mark.length || end > mark.length)
+      throw corruption('metadata of the event log', 'an entry is cut off');
     entries.set(mark[at] ?? 0, mark.subarray(at + HEADER, end));
     at = end;
   }

@@ -22,7 +22,8 @@ import type { CqlStore } from './cql-store.ts';
 import type { Election } from './election.ts';
 import { STALE_LEASES } from './freshness.ts';
 
-const CAVEAT = 'the files of the database keep the content until its operator compacts them and clears its snapshots';
+const CAVEAT =
+  'the files of the database keep the content until the administrator of the database compacts them and clears its snapshots';
 
 export interface CqlAdminParts {
   readonly store: CqlStore;
@@ -96,7 +97,7 @@ export class CqlAdmin implements ClusterAdmin {
   }
 
   bootstrap(): Promise<never> {
-    return refused('created with the store');
+    return refused('not bootstrapped: the first server that starts creates the store');
   }
 
   addLearner(): Promise<never> {
@@ -104,11 +105,11 @@ export class CqlAdmin implements ClusterAdmin {
   }
 
   discard(): Promise<never> {
-    return refused('without data of their own');
+    return refused('stateless: they have no data of their own to discard');
   }
 
   heal(): Promise<never> {
-    return refused('without data of their own');
+    return refused('stateless: they have no data of their own to discard');
   }
 
   invite(): Promise<never> {
@@ -116,11 +117,11 @@ export class CqlAdmin implements ClusterAdmin {
   }
 
   rotateKey(): Promise<never> {
-    return refused('without a common key');
+    return refused('not connected by a cluster key, so there is no key to rotate');
   }
 
   promote(): Promise<never> {
-    return refused('all equal');
+    return refused('all equal: there are no learners to promote');
   }
 
   remove(): Promise<never> {

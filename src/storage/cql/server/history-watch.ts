@@ -23,7 +23,9 @@ export class HistoryWatch {
   /** Throws the reason of {@link lost} unless `found` continues what was known before its read. */
   checkRecord(known: StoreRecord, found: StoreRecord | null): StoreRecord {
     if (found === null || copyNoteIn(found) !== null) {
-      return this.#lose('the keyspace was emptied while this server ran: stop it before you restore the keyspace');
+      return this.#lose(
+        'the keyspace was emptied while this server ran: stop the server before you restore the keyspace',
+      );
     }
     if (!isSameStore(known, found)) {
       this.#replace(`it has the lineage ${found.lineage}, and this server has served ${known.lineage}`);
@@ -42,7 +44,7 @@ export class HistoryWatch {
   }
 
   #replace(finding: string): never {
-    const message = `the keyspace was restored or made anew while this server ran: ${finding}; ${ADVICE}`;
+    const message = `the keyspace was restored or recreated while this server ran: ${finding}; ${ADVICE}`;
     this.#lost.abort(notServing(message));
     this.#replaced.abort(new StoreError('IDENTITY_CONFLICT', message, { path: 'the keyspace', advice: ADVICE }));
     throw this.lost.reason;

@@ -77,7 +77,7 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
   // Reading again is safe: a repeated attempt may have found the record of the first one.
   const record = created.applied ? fresh : defined(await ask(() => tables.control.read()), 'the record of the store');
   if (copyNoteIn(record) !== null) {
-    const advice = 'complete it with "graveyar copy" or "graveyar backup restore", as it was begun';
+    const advice = 'complete it by running the same "graveyar copy" or "graveyar backup restore" again';
     const details = { path: 'the keyspace', advice };
     throw new StoreError('IDENTITY_CONFLICT', `the keyspace is an incomplete copy: ${details.advice}`, details);
   }

@@ -20,7 +20,7 @@ import { requirePlatform } from './platform.ts';
 
 /** Exists while a copy or a restore is writing the directory. */
 export const COPY_FILE = 'copy.json';
-const COPY_ADVICE = 'complete it with "graveyar copy" or "graveyar backup restore", as it was begun';
+const COPY_ADVICE = 'complete it by running the same "graveyar copy" or "graveyar backup restore" again';
 
 export interface DataDirectoryOptions extends CreationOptions {
   readonly path: string;

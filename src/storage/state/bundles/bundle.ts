@@ -67,7 +67,8 @@ export function expandBundle(place: BundlePlace, stored: Uint8Array): Uint8Array
   // With room to spare, the result is one buffer, and needs no copy.
   const options = { chunkSize: place.bytes + constants.Z_MIN_CHUNK, maxOutputLength: place.bytes };
   const bundle = zstdDecompressSync(stored, options);
-  if (!isBundleAt(place, bundle)) throw new Error('it is incomplete, or belongs to another place');
+  if (!isBundleAt(place, bundle))
+    throw new Error('it is incomplete, or is not the bundle that was expected at this offset');
   return bundle;
 }
 

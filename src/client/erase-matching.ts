@@ -172,7 +172,7 @@ function selectorMessage(selector: EraseSelector): EraseMatchingRequest['selecto
 /** A page's error may say that nothing was done, although earlier pages have `erased` events. */
 function explain(error: unknown, erased: number | null): never {
   if (error instanceof GraveyarError && erased !== null) {
-    error.message = `the erasure is incomplete after ${counted(erased, 'event')}, so repeat it; its next step failed: ${error.message}`;
+    error.message = `the erasure is incomplete after ${counted(erased, 'event')}, so repeat it; erasing the next batch of events failed: ${error.message}`;
   }
   throw error;
 }

@@ -133,7 +133,11 @@ export function checkAccepted(accept: readonly string[] = []): readonly string[]
   return checkList(accept, 'accept', (name, field) => {
     const text = checkText(name, field);
     if (isRemainderName(text)) return text;
-    throw invalid(field, 'names no remainder', 'projection:NAME, output:NAME or lineage:ID');
+    throw invalid(
+      field,
+      'is not the name of something that may keep erased data',
+      'projection:NAME, output:NAME or lineage:ID',
+    );
   });
 }
 

@@ -361,7 +361,7 @@ export class ErasureIncompleteError extends GraveyarError {
 
   constructor(position: number | null, remainders: readonly Remainder[]) {
     const names = [...new Set(remainders.map(({ name }) => JSON.stringify(name)))];
-    const advice = `then wait again for position ${position}, or accept what may stay: ${names.join(', ')}`;
+    const advice = `then wait again for position ${position}, or let this data stay by passing these names in the option accept: ${names.join(', ')}`;
     const lines = [...remainders.map(({ text }) => `- ${text}`), ...(names.includes('""') ? [] : [advice])];
     super('ERASURE_INCOMPLETE', [`${INCOMPLETE}:`, ...lines].join('\n'), false);
     this.position = position;

@@ -60,7 +60,7 @@ export async function startTestStore(): Promise<TestStore> {
           throw invalid(
             'span',
             `is ${span}`,
-            'milliseconds or a duration such as 14d, forwards, and up to the year 2200',
+            'milliseconds or a duration such as 14d, not negative, and not past the year 2200',
           );
         aheadMicros += Math.round(millis * 1000);
         server.wake();

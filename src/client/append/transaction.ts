@@ -88,7 +88,8 @@ export function transactionMessage(
       const plain = appendMessage(part.streamId, part.events, part.expectedVersion, `${field}.`);
       const importing = SEQUENCE_KEYS.find((key) => (part[key] ?? false) !== false);
       if (plain.events.length === 0 && !isSequence) {
-        const rule = 'at least one event; to demand only a version of a stream, use the option checks';
+        const rule =
+          'at least one event; to check the version of a stream without appending to it, use the option checks';
         throw invalid(`${field}.events`, 'is empty', rule);
       }
       if (importing === undefined) return plain;

@@ -104,7 +104,10 @@ export class DeciderRunner<State, Command, E extends DomainEvent> {
       if (!recorded.erased) return this.#decider.evolve(before, this.contentOf(recorded));
       const [type] = this.#codec.names.namesOf(recorded.type);
       if (this.#decider.evolveErased !== undefined) return this.#decider.evolveErased(before, type);
-      throw new UnreadableEventError(recorded, 'was erased: give the decider evolveErased, or delete the stream');
+      throw new UnreadableEventError(
+        recorded,
+        'was erased: add the function evolveErased to the decider, or delete the stream',
+      );
     });
   }
 
@@ -131,7 +134,11 @@ export class DeciderRunner<State, Command, E extends DomainEvent> {
     return this.withDecision(command, held, (decided) => {
       if (isPromise(decided)) {
         decided.catch(() => undefined);
-        throw invalid('decider.decide', 'returned a promise', 'events; fetch what it needs into the command');
+        throw invalid(
+          'decider.decide',
+          'returned a promise',
+          'events, returned synchronously; fetch the data that decide needs beforehand, and pass it in the command',
+        );
       }
       const all = (Array.isArray(decided) ? decided : [decided]) as readonly DecidedEvent<DomainEvent>[];
       const events = all.map((event, at) => {

@@ -54,8 +54,8 @@ export function overrideOptions(own: ClientOptions, options: ClientOptions): Cli
   if (['ca', 'cert', 'key'].some((key) => key in tls) && Object.keys(own.tls).some((key) => key.endsWith('File'))) {
     throw invalid(
       'options.tls',
-      'has PEM, and the connection string or directory has files',
-      'only files, or only PEM',
+      'has certificates or keys as PEM data, but the connection string or directory names TLS files',
+      'only files, or only PEM data',
     );
   }
   return { ...merged, tls };

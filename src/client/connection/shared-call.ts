@@ -181,8 +181,8 @@ export class SharedCall<Result> {
 
   #settle({ correlationId, result }: ListedAnswer<Result>): void {
     const request = this.#requests.sent(correlationId);
-    if (request === undefined) throw new Error('no request waits for it');
-    if (result === undefined) throw new Error('it has no result');
+    if (request === undefined) throw new Error('the answer matches no pending request');
+    if (result === undefined) throw new Error('the answer has no result');
     this.#requests.remove(request);
     if (request.settled) return;
     request.settled = true;
@@ -250,7 +250,7 @@ export class SharedCall<Result> {
     const now = this.#clock.monotonicMillis();
     let next = Math.min(this.#silentSince, now) + this.#silenceMillisMax;
     if (next <= now) {
-      this.#ended(serviceError(Code.UNAVAILABLE, 'the server is silent'));
+      this.#ended(serviceError(Code.UNAVAILABLE, 'the server has stopped responding'));
       return;
     }
     for (const request of this.#requests.all()) {
@@ -276,7 +276,7 @@ export class SharedCall<Result> {
  */
 function interruption(error: Error): Error {
   if ('code' in error && error.code === UNAVAILABLE) return error;
-  return serviceError(Code.UNAVAILABLE, `the shared call ended: ${error.message}`);
+  return serviceError(Code.UNAVAILABLE, `the gRPC stream that carried this request ended: ${error.message}`);
 }
 
 /** The error of a unary call with this outcome. */

@@ -86,7 +86,10 @@ export class GroupsClient {
     const relation = relationOf(existing.source, group);
     if (relation === 'other') {
       const found = `consumer group "${name}" exists with the source ${JSON.stringify(existing.source)}`;
-      throw new GroupExistsError(`${found}, which can only gain types: use another name, or delete the group`, name);
+      throw new GroupExistsError(
+        `${found}, and a source cannot be changed except by adding event types: use another name, or delete the group`,
+        name,
+      );
     }
     const { dueAt, ...settings } = group.settings ?? {};
     const conflict =

@@ -156,7 +156,7 @@ export class ReadModelClaim {
     });
     if (found !== null && versionOf(found) < versionOf(this.#own)) {
       const other = versionOf(found) === 0 ? 'no version' : `version ${versionOf(found)}`;
-      this.#parts.warn(`${title} is rebuilt, because an instance with ${other} has taken it over`);
+      this.#parts.warn(`${title} is being rebuilt, because an instance with ${other} has taken it over`);
     }
     const behind = outdated(found, this.#definition);
     const warning =

@@ -81,7 +81,7 @@ const ignore = (): void => undefined;
 export function postgresDatabase<Client extends PostgresClient>(pool: PostgresPool<Client>): ReadModelDatabase<Client> {
   checkObject(pool, 'pool');
   // A pg.Client has `connect` too.
-  if (!('totalCount' in pool)) throw invalid('pool', 'is no pool', 'a pg.Pool');
+  if (!('totalCount' in pool)) throw invalid('pool', 'is not a connection pool', 'a pg.Pool');
   // Without a listener, the loss of an idle connection ends the process. The pool replaces it.
   const emitter = pool as Partial<Pick<PostgresClient, 'on' | 'off'>>;
   emitter.off?.('error', ignore);

@@ -111,7 +111,7 @@ async function commit(connection: SqliteConnection, millisMax: number): Promise<
   } catch (cause) {
     if (codeOf(cause) !== SQLITE_BUSY) throw cause;
     const advice = 'with "pragma journal_mode = wal", readers do not hold up writes';
-    throw new Error(`another connection holds a read open; ${advice}`, { cause });
+    throw new Error(`cannot commit, because another connection holds a read transaction open; ${advice}`, { cause });
   }
 }
 

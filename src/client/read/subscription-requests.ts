@@ -89,7 +89,8 @@ export function checkStart(target: SubscriptionTarget, given: Origin): { target:
   if (typeof after !== 'object') {
     checkWhole(after, 'after');
     if (store !== null) return { target, store };
-    const rule = "the store in which after was recorded, or 'any'; or pass a subscription's checkpoint as after";
+    const rule =
+      "the identity of the store from which the position in the option after comes, or 'any'; or pass a subscription's checkpoint as the option after";
     throw invalid('store', 'is missing, so the subscription could skip events after a restore', rule);
   }
   if (store !== null) throw invalid('store', 'is set together with a checkpoint', 'one of them');

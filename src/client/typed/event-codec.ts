@@ -93,7 +93,9 @@ export class EventCodec<E extends DomainEvent> {
       return { ...this.#current(stored), ...envelope, erasedFields: { ...erasedFields, data } };
     } catch (error) {
       const lost = erasedFields?.data.join(', ');
-      const advice = lost ? `; the event has erased fields, so declare in erasedAs what these read as: ${lost}` : '';
+      const advice = lost
+        ? `; the event has erased fields, so declare replacement values for them in the option erasedAs: ${lost}`
+        : '';
       throw new UnreadableEventError(recorded, `cannot be read: ${errorMessage(error)}${advice}`, { cause: error });
     }
   }

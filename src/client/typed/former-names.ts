@@ -33,7 +33,12 @@ export class FormerNameTable {
       checkKeys(given, ['types', 'fields'], field);
       const types = given.types === undefined ? [] : oneOrMore(given.types, `${field}.types`, checkText);
       for (const name of types) {
-        if (taken.has(name)) throw invalid(`${field}.types`, `"${name}" names two types`, 'one meaning for each name');
+        if (taken.has(name))
+          throw invalid(
+            `${field}.types`,
+            `"${name}" names two types`,
+            'a former name that is not also the current or former name of another type',
+          );
         taken.add(name);
       }
       return { names: [type, ...types], renames: checkRenames(given.fields ?? {}, `${field}.fields`) };
@@ -122,7 +127,7 @@ function has(parent: unknown, [name, ...rest]: readonly string[]): boolean {
 /** Removes the value at a path, and the objects that have held nothing else. */
 function take(parent: unknown, [name = '', ...rest]: readonly string[]): unknown[] {
   if (Array.isArray(parent))
-    throw new Error(`the former field "${name}" lies in a list, and its current field does not`);
+    throw new Error(`the former field "${name}" is inside an array, but the field that it is renamed to is not`);
   if (!isObject(parent) || !Object.hasOwn(parent, name)) return [];
   const member = parent[name];
   const taken = rest.length === 0 ? [member] : take(member, rest);
@@ -132,7 +137,8 @@ function take(parent: unknown, [name = '', ...rest]: readonly string[]): unknown
 }
 
 function put(parent: unknown, [name = '', ...rest]: readonly string[], value: unknown): void {
-  if (!isObject(parent)) throw new Error(`the current field "${name}" does not lie in an object`);
+  if (!isObject(parent))
+    throw new Error(`the current field "${name}" cannot be set, because its parent is not an object`);
   if (rest.length === 0) parent[name] = value;
   else put(Object.hasOwn(parent, name) ? parent[name] : (parent[name] = {}), rest, value);
 }

@@ -46,7 +46,8 @@ export class StoredData {
       invalid(`${field}.${key}`, `is changed by the schema of "${type}", but the condition ${problem}`, rule);
     if (merged !== UNKNOWN && readsAs(validate, merged, output)) {
       const stale = staleKey(fields, input, merged);
-      if (stale !== undefined) throw refuse(stale, 'names the given value', 'the value that the schema returns');
+      if (stale !== undefined)
+        throw refuse(stale, 'tests for the value from before that change', 'the value that the schema returns');
       return merged;
     }
     if (!this.#isSteady(validation, output)) {
@@ -58,7 +59,11 @@ export class StoredData {
         (key) => valuesAt(output, key).length > 0 && !isDeepStrictEqual(valuesAt(output, key), valuesAt(input, key)),
       );
     if (changed === undefined) return input;
-    throw refuse(changed, 'would test it as it is given', `the value that the schema returns, or ${RULE}`);
+    throw refuse(
+      changed,
+      'would be tested against the unchanged value, which is the one that gets stored',
+      `the value that the schema returns, or ${RULE}`,
+    );
   }
 
   /** A default from the clock is the same within a millisecond, so its first check pauses. */

@@ -101,7 +101,7 @@ export class StoredQueries {
     this.checkDeclared(field);
     const split = this.#names.all.find(({ names }) => names.length > 1 && !matchesAlike(pattern, names));
     if (split === undefined) return;
-    const problem = `may miss one of the names ${split.names.join(', ')}`;
+    const problem = `may miss one of the names ${split.names.join(', ')}, which are the current and former names of one event type`;
     throw invalid(field, problem, 'a pattern that matches all of them or none, a list of types, or a prefix');
   }
 
@@ -140,7 +140,11 @@ export class StoredQueries {
     const [first = [], ...others] = types.map((type) => this.#names.storedKeys(type, keys));
     if (others.every((other) => other.join() === first.join())) return first;
     const problem = `names "${keys.join()}", which only some of the searched types have renamed`;
-    throw invalid(field, problem, 'a search whose types have renamed it alike, or a filter of the kind query');
+    throw invalid(
+      field,
+      problem,
+      'a search whose types all have the same former names for this field, or a filter of the kind query',
+    );
   }
 }
 

@@ -224,7 +224,7 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
   async #checkGroup(name: string, signal: AbortSignal): Promise<void> {
     const { source } = await this.#parts.client.groups.get(name, { signal, deadlineMillis: Infinity });
     if (relationOf(source, this.#codec.queries.inFilterOf(source)) === 'same') return;
-    const problem = `"${name}" has a filter that lacks a name of a renamed type`;
+    const problem = `"${name}" has a filter that lacks the current name or a former name of a renamed event type`;
     throw invalid('group', problem, 'a consumer group that groups.ensure of this typed view has set up');
   }
 }

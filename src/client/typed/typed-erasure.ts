@@ -118,6 +118,10 @@ function checkOwner(
   const own = names.erasedKeys(type, keys.named);
   const foreign = keys.former.find((key) => !own.includes(key) && has(key));
   if (foreign === undefined) return;
-  const problem = `covers the former key "${foreign}", but selected events of the type "${type}" have a field of their own with that name; nothing was erased`;
-  throw invalid(field, problem, `"${foreign}" named in the list, to cover that field too, or a narrower selection`);
+  const problem = `covers the former key "${foreign}" of a renamed field, but selected events of the type "${type}" have an unrelated field with that name; nothing was erased`;
+  throw invalid(
+    field,
+    problem,
+    `a list of fields that also names "${foreign}", to erase that field too, or a narrower selection of events`,
+  );
 }

@@ -37,8 +37,9 @@ export class Constants {
   /** Throws InvalidArgumentError if the state has a known constant that cannot be put back. */
   check(held: HeldState<unknown>): void {
     if (!objectsOf(held).some((object) => this.#others.has(object))) return;
-    const problem = 'has a constant object that the initial state lacks';
-    throw invalid('state', problem, 'text or a copy in its place, such as structuredClone(constant)');
+    const problem =
+      'has a shared constant object that is not part of the initial state, so a snapshot cannot preserve its identity';
+    throw invalid('state', problem, 'a string in place of the constant, or a copy such as structuredClone(constant)');
   }
 
   /** Returns where the state has constants of the initial state. */

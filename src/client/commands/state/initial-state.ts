@@ -12,7 +12,7 @@ import { changedIn, objectsIn, StateImage, undoChanges } from './state-image.ts'
 
 /** Constants with more members are copied for each load, instead of checked after each event. */
 const CHECKED_MEMBERS_MAX = 256;
-const COPIED = `the constants of an initial state have more than ${CHECKED_MEMBERS_MAX} properties and elements, so the decider gets copies, for which === is false; freeze all their objects, or return new objects`;
+const COPIED = `the constants of an initial state have more than ${CHECKED_MEMBERS_MAX} properties and elements, so the decider gets copies of them, and comparing a copy with its constant by === gives false; freeze all objects in these constants, or let initialState return new objects`;
 
 /** The initial state of one decider. */
 export class DeciderInitialState<State> {
@@ -83,7 +83,7 @@ export class DeciderInitialState<State> {
         const kept = changed.filter((object) => image.objects.has(object));
         const isPlain = kept.length === 0 || image.objects.get(state as object)?.isPlain === true;
         if (isPlain && !changed.some((object) => this.#uncopyable.includes(object))) return image.copy(kept);
-        const problem = 'returns the same object each time, which evolve changes and which cannot be copied';
+        const problem = 'returns the same object each time, but evolve changes that object, and the SDK cannot copy it';
         throw invalid('decider.initialState', problem, 'new objects for each call');
       }, start),
     );

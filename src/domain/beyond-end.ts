@@ -10,7 +10,7 @@ export function beyondEnd(streamId: string | null, requested: number, end: numbe
   const what = streamId === null ? 'position' : 'revision';
   const where = streamId === null ? 'the store' : `stream ${JSON.stringify(streamId)}`;
   const found = end === 0 ? 'has no events' : `ends with ${what} ${end - 1}`;
-  const advice = `a ${what} that was recorded earlier belongs to another store, or to this one before it was wiped or restored`;
+  const advice = `if you saved this ${what} earlier, it comes from another store, or this store has since been wiped or restored`;
   const message = `${what} ${requested} is beyond the end: ${where} ${found}; ${advice}`;
   return new StoreError('BEYOND_END', message, { streamId, requested, end });
 }

@@ -237,7 +237,8 @@ export const GROUP_NAME_BYTES_MAX = 256;
 export function validateGroupName(name: string, field: string): void {
   validateText(name, 1, GROUP_NAME_BYTES_MAX, () => field);
   validateStreamId(name, () => field);
-  if (name.endsWith(PARKED_SUFFIX)) throw invalidArgument(field, `ends with "${PARKED_SUFFIX}"`, 'another ending');
+  if (name.endsWith(PARKED_SUFFIX))
+    throw invalidArgument(field, `ends with "${PARKED_SUFFIX}"`, 'a name with another suffix');
 }
 
 /** Throws INVALID_ARGUMENT. Does not compile regular expressions. */
@@ -280,14 +281,16 @@ export function seekEffects({ repeatedMax, skippedMax, parkedKept, parkedAgain }
   return [
     `The seek repeats ${atMost(repeatedMax)}, and skips ${atMost(skippedMax)}.`,
     ...(parkedKept > 0 ? [`It leaves ${counted(parkedKept, 'earlier event')} parked.`] : []),
-    ...(parkedAgain > 0 ? [`It unparks ${counted(parkedAgain, 'later event')}, to be delivered in turn.`] : []),
+    ...(parkedAgain > 0
+      ? [`It unparks ${counted(parkedAgain, 'later event')}, which will be delivered again in their normal order.`]
+      : []),
   ].join(' ');
 }
 
 /** Says how to continue a deleted consumer group. */
 export function continuationText(startFlags: string): string {
   const how = startFlags === '' ? 'from the first event' : `with ${startFlags}`;
-  return `To continue at its last checkpoint, without its parked events, create it for the same events ${how}`;
+  return `To continue at its last checkpoint, without its parked events, create the consumer group again for the same events ${how}`;
 }
 
 /** Throws INVALID_ARGUMENT with the path of the first invalid setting: `settings.in_flight_max`. */
@@ -309,7 +312,11 @@ export function validateGroupSettings(settings: GroupSettings, field: string): v
   if (settings.dueAt !== undefined) {
     validateDueAt(settings.dueAt, `${field}.due_at`);
     if (delayMillis > 0)
-      throw invalidArgument(`${field}.delay_millis`, 'cannot be set with due times', 'an offset of those');
+      throw invalidArgument(
+        `${field}.delay_millis`,
+        'cannot be set with due times',
+        'an offset in due_at instead of a delay',
+      );
   }
   const { strategy, tagPrefix, consumersMax, inFlightMax, firstRetryMillis, longestRetryMillis } = settings;
   validateText(tagPrefix, strategy === 'by-tag' ? 1 : 0, limits.tagBytes, () => `${field}.tag_prefix`);
@@ -321,7 +328,7 @@ export function validateGroupSettings(settings: GroupSettings, field: string): v
     );
   }
   if (consumersMax * inFlightMax > HELD_EVENTS_MAX) {
-    const limit = `at most ${countText(HELD_EVENTS_MAX)} together with consumers_max`;
+    const limit = `in_flight_max times consumers_max of at most ${countText(HELD_EVENTS_MAX)}`;
     throw invalidArgument(`${field}.in_flight_max`, `is ${inFlightMax} for ${consumersMax} consumers`, limit);
   }
   if (firstRetryMillis > longestRetryMillis) {
@@ -358,11 +365,11 @@ export function removalWarning(stats: Pick<GroupStats, 'removedEvents' | 'possib
   const { removedEvents: certain = 0, possiblyRemovedEvents: possible = 0 } = stats;
   if (certain + possible === 0) return null;
   if (certain === 0) {
-    const doubt = 'too little is left to tell whether this consumer group has missed any';
+    const doubt = 'the store can no longer tell whether this consumer group would have received any of them';
     return `removed from the store before they were due: ${counted(possible, 'event')}; ${doubt}`;
   }
   const events = `${possible === 0 ? '' : `${countText(certain)} to `}${counted(certain + possible, 'event')}`;
-  return `removed before delivery: ${events}; keep events until they are due`;
+  return `removed before delivery: ${events}; make sure that retention and deletions keep events until they are due`;
 }
 
 /** Whether events of the same stream (or tag) are delivered one at a time, in order. */

@@ -51,7 +51,8 @@ export function describeDueAt(dueAt: DueAt): string {
 
 /** Says why an existing consumer group cannot get the `wanted` setting, or null if it has it. */
 export function dueAtConflict(existing: DueAt | undefined, wanted: DueAt | undefined): string | null {
-  if (existing === undefined) return wanted === undefined ? null : 'cannot gain due times';
+  if (existing === undefined)
+    return wanted === undefined ? null : 'was created without due times, and they cannot be added later';
   const isSame = JSON.stringify(plainDueAt(existing)) === JSON.stringify(plainDueAt(wanted ?? {}));
   return isSame ? null : `delivers each event ${describeDueAt(existing)}, which cannot change`;
 }

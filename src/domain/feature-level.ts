@@ -36,7 +36,10 @@ const FEATURES = [
   [FEATURE_LEVEL_MIN, 'beside members of 0.9.0 or later, which reject it'],
   [WIDER_ERASURE_LEVEL, 'complete erasures'],
   [FIELD_ERASURE_LEVEL, 'erasures of fields'],
-  [SECOND_VERSION_LEVEL, 'combined or growing filters of consumer groups, and versions of projections'],
+  [
+    SECOND_VERSION_LEVEL,
+    'consumer groups with combined filters or added event types, and versioned server projections',
+  ],
   [DUE_TIME_LEVEL, 'consumer groups with due times'],
 ] as const;
 

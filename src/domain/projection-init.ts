@@ -6,7 +6,7 @@
  */
 
 export const INIT_CHANGED =
-  '$init has changed, but the existing states keep their old form; reset the projection, unless the script handles both forms';
+  '$init has changed, but the existing states keep their old structure; reset the projection, unless the script handles both the old and the new structure';
 
 /**
  * A comment, a string, a word or a sign. Comments and strings need no end, so the time is linear.

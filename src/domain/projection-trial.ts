@@ -57,7 +57,7 @@ export interface ServerProjectionTrial {
 const CAUSES = {
   fault: 'the script has failed',
   'event-limit': 'it has reached its limit of events',
-  'size-limit': 'its report has no room for more states and output',
+  'size-limit': 'its states and output have reached the size limit of a trial',
   'scan-limit': `it has searched ${trialLimits.scannedBytes / MiB} MiB of events`,
   'time-limit': `it has run for ${trialLimits.seconds} seconds`,
 };

@@ -113,7 +113,11 @@ const MORE_LETTERS = /[+/<>#,()[\]=$&|~!`]/g;
 export function validateProjectionName(name: string, kurrentRules: boolean): string {
   validateText(name, 1, limits.projectionNameBytes, () => 'name');
   if (NAME.test(kurrentRules ? name.replace(MORE_LETTERS, '_') : name)) return name;
-  throw invalidArgument('name', 'is not a name', 'a letter, digit or "_", followed by these, inner spaces and . : @ -');
+  throw invalidArgument(
+    'name',
+    'is not a valid projection name',
+    'letters, digits, "_", inner spaces and . : @ -, beginning with a letter, digit or "_"',
+  );
 }
 
 /** Returns the error that says `server projection "name" …`, continued by `predicate`. */

@@ -87,7 +87,7 @@ export class CheckedClock implements Clock {
     if (gap > 0) return `and those of other voters differ by ${roughDuration(gap / 1e6)}, and ${NOT_CONFIRMED}`;
     if (ahead !== 0)
       return `is ${roughDuration(ahead / 1e6)} ${ahead > 0 ? 'ahead of' : 'behind'} the majority, whose time is used`;
-    const end = jump?.isUndone === true ? ', and has returned' : '';
+    const end = jump?.isUndone === true ? ', and the jump has since been undone' : '';
     return jump && `jumped ${jump.micros > 0 ? 'ahead' : 'back'} by ${roughDuration(jump.micros / 1e6)}${end}`;
   }
 
@@ -140,7 +140,7 @@ export class CheckedClock implements Clock {
 const JUMPED = 'the system clock has changed: if it is wrong now, deadlines and expiries may come early or late';
 const CONTRADICTED = 'a majority of the voters contradicts the system clock, so this member uses their time';
 const NOT_CONFIRMED =
-  'no majority confirms a time: until one does, events get the earlier time, and no deadline falls due';
+  'no majority confirms a time: until a majority does, new events get the earlier of the times, and delayed or scheduled events do not become due';
 
 /** Returns a time that has certainly passed, if any voter's clock is right. */
 export function earliestMicros(clock: ServerClock): number {

@@ -115,8 +115,8 @@ export async function checkUnknownOrigin(
   if (earliest === undefined || (await positionOf(store, seen)) < earliest.position) return;
   const what = seen.streamId === null ? 'position' : 'revision';
   const message =
-    `the store was restored or forked at position ${earliest.position}, so ${what} ${seen.place} may be that of a lost event: ` +
-    `pass the store in which it was recorded, or set anyStore to continue although events may be skipped`;
+    `the store was restored or forked at position ${earliest.position}, so ${what} ${seen.place} may refer to an event that was lost: ` +
+    `pass the store identity that you saved with it, or set anyStore to continue although events may be skipped`;
   const actual = defined(store.identity, 'the identity of a store with a fork');
   throw new StoreError('STORE_CHANGED', message, { expected: earliest.parent, actual });
 }
@@ -139,7 +139,7 @@ export async function refusalOfOrigin(
       ? `this ${what} was recorded from another store`
       : `the store was restored or forked after this ${what} was recorded`;
   const found = `this is cluster ${actual.clusterId}, lineage ${actual.lineage}`;
-  const kept = shared === null ? '' : `, which has the earlier events only below position ${shared}`;
+  const kept = shared === null ? '' : `, which shares the earlier history only below position ${shared}`;
   const message = `${changed}: ${found}${kept}; the ${what} is not valid here`;
   return new StoreError('STORE_CHANGED', message, { expected, actual });
 }

@@ -29,7 +29,8 @@ export async function storeTime(
 ): Promise<number> {
   if (!leadership.leader().self || store.appliedEnd === 0) return 0;
   const last = await newestTime(store);
-  const expired = (): Error => notServing('no majority has confirmed the leader');
+  const expired = (): Error =>
+    notServing('no majority of the members has confirmed that this member is still the leader');
   try {
     return await withDeadline(clock, CONFIRM_MILLIS, signal, expired, async (within) => {
       const next = await pipeline.appends.settle(last);

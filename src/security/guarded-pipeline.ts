@@ -129,9 +129,12 @@ export class GuardedPipeline implements CallerPipeline {
     const own = this.#caller.rights();
     if (isAdministrator(own)) return this.#append(asked, signal);
     // Otherwise a tenant could test guesses about the tags of all other tenants.
-    if (!mayReadAll(own)) throw this.#caller.refuse('read', 'all streams, because of the condition');
+    if (!mayReadAll(own)) throw this.#caller.refuse('read', 'all streams, because the append has a condition');
     if (condition.query.items.some(namesFields) && !mayTouchSome(own, 'match-hidden-fields')) {
-      const { code, message, details } = this.#caller.refuse('match-hidden-fields', 'the streams of its rule');
+      const { code, message, details } = this.#caller.refuse(
+        'match-hidden-fields',
+        'the streams that the condition must check',
+      );
       throw new StoreError(code, `${message}. ${NEEDS_FIELDS}`, details);
     }
     const afterPosition = await this.#beforeHiddenMatches(condition, signal);

@@ -27,7 +27,8 @@ const EXCLUDES_ONE =
 
 const WILDCARD = /^[*%].|.\*$/u;
 const NO_WILDCARDS = 'A value has no wildcards, and must match as a whole. To find a part of it, search for text.';
-const AS_WRITTEN = 'A number is searched as it is written, so 7 does not find 7.0. To find every spelling, write: a==7';
+const AS_WRITTEN =
+  'A number is searched as it is written, so 7 does not find 7.0. To compare by numeric value, write: a==7';
 
 /** The sentences that {@link keyWarning} and {@link exclusionWarning} can return. */
 export const KEY_WARNINGS = [...MISTAKES.map(([, warning]) => warning), EXCLUDES_ONE];
@@ -64,15 +65,15 @@ export function valueHints(conditions: readonly SearchCondition[], isIndexed: bo
 /** Real data has such keys too, so they are suspect only if no event has them. */
 const KEY_HINTS: readonly (readonly [RegExp, string])[] = [
   [/\.\d+(?:\.|$)/u, 'A key cannot pick an item of a list. Write items.id instead of items.0.id, to test all items.'],
-  [/^data\./u, 'A key begins inside the data. Write id instead of data.id.'],
+  [/^data\./u, 'A key is relative to the event data. Write id instead of data.id.'],
   [/^metadata\./u, 'Write id instead of metadata.id, in a condition on the metadata.'],
 ];
 
 /** The findings of a search join alternative keys with commas, so these are only for queries. */
 export const QUERY_KEY_HINTS: typeof KEY_HINTS = [
   ...KEY_HINTS,
-  [/,/u, 'A comma is part of the name. For alternatives, pass a list of keys.'],
-  [/^\//u, 'A slash is part of the name. Write names with dots, such as items.sku.'],
+  [/,/u, 'A comma in a key is searched as part of the field name. For alternatives, pass a list of keys.'],
+  [/^\//u, 'A slash in a key is searched as part of the field name. Write names with dots, such as items.sku.'],
 ];
 
 /** Returns sentences for people about keys that a search has not met. */

@@ -10,7 +10,7 @@ import type { FieldTest, Operator } from './field-condition.ts';
 import { JSON_PATH, unquoted } from './key-warnings.ts';
 
 const FORMS =
-  'a=x, a!=x, a in x,y, a==1, a<1, a<=1, a>1, a>=1, a between 1 and 9, or has a, each also after not; ' +
+  'a=x, a!=x, a in x,y, a==1, a<1, a<=1, a>1, a>=1, a between 1 and 9, or has a, each optionally preceded by "not"; ' +
   'put unusual keys and values in double quotes';
 const QUOTED = /"(?:[^"\\]|\\.?)*"?/gsu;
 const OTHER_SYNTAX = /^$|^['([<>=~]|"| (?:and|or|&&|\|\|) (?:not )?(?:has |[^ <>=]+(?: ?!?[<>=]| in | between ))/iu;
@@ -18,7 +18,7 @@ const OTHER_SYNTAX = /^$|^['([<>=~]|"| (?:and|or|&&|\|\|) (?:not )?(?:has |[^ <>
 /** Returns the condition, with valid values. Throws INVALID_ARGUMENT that names `field`. */
 export function parseCondition(text: string, field: string): FieldTest {
   const refuse = (): never => {
-    throw invalidArgument(field, 'is not one condition', FORMS);
+    throw invalidArgument(field, 'is not a single valid condition', FORMS);
   };
   const wordOf = (word: string): string => unquoted(word) ?? (OTHER_SYNTAX.test(word) ? refuse() : word);
   const keyOf = (key: string): string => {

@@ -29,7 +29,8 @@ export const FIELD_SOURCES = ['data', 'metadata'] as const;
 export type FieldSource = (typeof FIELD_SOURCES)[number];
 
 /** Says why an item is refused outside of conditions and reads. */
-export const FIELDS_REFUSED = 'names a field, which only conditions and reads can do; a subscription can use a search';
+export const FIELDS_REFUSED =
+  'names a field of the data or metadata, which only append conditions and reads support; in a subscription, use a search filter instead';
 
 /** Returns the fields of the data and of the metadata in one list. */
 export function fieldsOf(item: QueryItem): (QueryField & { readonly source: FieldSource })[] {

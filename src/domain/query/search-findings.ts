@@ -39,7 +39,7 @@ export interface SearchFindings {
 const NO_FINDINGS: SearchFindings = { unreadable: [], missing: [], hints: [], near: [], samples: [] };
 const NEAR_ADVICE: Readonly<Record<string, string>> = {
   case: 'Case matters, except in a search for text, and so does the Unicode form of an accent.',
-  number: 'To find every spelling of a number, compare with == instead of =.',
+  number: 'To match a number however it is written, such as 7 and 7.0, compare with == instead of =.',
   day: 'A date alone means the start of that day, so compare with < and the next day.',
 };
 
@@ -111,7 +111,7 @@ export function skippedWarnings(findings: SearchFindings | undefined): string[] 
 
 function unreadableText(values: NotedValues): string {
   const form = values.expected === 'time' ? 'a time like 2026-01-31T13:45Z' : 'a number like 1234.5';
-  return `A comparison skipped ${counted(values.count, 'value')} of ${withExample(values)}. It needs ${form}.`;
+  return `A comparison skipped ${counted(values.count, 'value')} of ${withExample(values)}. The comparison needs ${form}.`;
 }
 
 function nearText(values: NotedValues): string {

@@ -57,7 +57,7 @@ export function checkWriteBack(part: StreamAppend, view: DecisionView): StoreErr
   if (!wasDeleted || (view.stream(subject)?.head.lastRevision ?? -1) < removedBelow) return null;
   return invalidArgument(
     '$tb',
-    `would delete the events that stream "${subject}" has got since its deletion: read the metadata again, or use Delete`,
+    `would delete the events that were appended to stream "${subject}" after its deletion: read the metadata again, or delete the stream with the Delete call`,
   );
 }
 

@@ -36,26 +36,26 @@ export interface Selected {
 }
 
 export const NO_MATCH =
-  'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
+  'no event matches (case matters, and there are no wildcards), so waiting for completion waits only for earlier erasures';
 
 export const LOST_ANSWER =
-  'an attempt was interrupted, so this erasure may have erased more matching events than it reports, also in further streams whose other events stay';
+  'an attempt was interrupted, so this erasure may have erased more matching events than it reports, possibly in streams that it does not list; events that do not match were not erased';
 
 export const APPENDED_MEANWHILE = 'matching events were appended meanwhile: stop their writer, and erase again';
 export const NOT_SCANNED =
   'it was not checked whether other events have the value in another place, case or spelling, because that needs a scan';
 
 export const IN_OTHER_METADATA =
-  'the text that you select by stays in the ACL or the custom metadata of a stream: "graveyar read --all --system --text" finds the current metadata, and erasing the whole stream takes the custom members';
+  'the text that you select by stays in the ACL or the custom metadata of a stream: find the current metadata with "graveyar read --all --system --text"; erasing the whole stream also erases its custom metadata';
 
 /** The warning of an erasure of fields that leaves the selected value in a part of the events. */
 export function textStaysIn(part: string): string {
-  return `the text that you select by stays in the ${part} of selected events: name that field too, unless it may stay`;
+  return `the text that you select by stays in the ${part} of selected events: to erase it there too, add the field that contains it`;
 }
 
 /** Warns of a field that a selected event keeps under a key that only looks like the named one. */
 export function otherSpellingOf(name: string): string {
-  return `a selected event keeps ${name} in another case, or in JSON that is stored as text: name that key too`;
+  return `a selected event keeps ${name} under a key in different letter case, or inside a string that contains JSON: add that key to the fields to erase`;
 }
 
 /** These hold for every erasure of their kind, so the page sets them apart from the others. */
@@ -98,7 +98,7 @@ export function derivedData(named: NamedProjections, position: number): DerivedD
   return [
     ...projectionsToReset.map((name) =>
       sweepingProjections.includes(name)
-        ? { text: `${holds(name)} until the server has swept its old states` }
+        ? { text: `${holds(name)} until the server has finished erasing its old states` }
         : ifVisible(name, { text: holds(name), step: { reset: name } }),
     ),
     ...deletedProjections.map((name) =>

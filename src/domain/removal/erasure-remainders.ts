@@ -40,7 +40,7 @@ export const UNREACHED: Readonly<Record<Unreached, string>> = {
 export const INCOMPLETE = 'the events are erased, but the store may still have their data';
 
 const NAME = /^(?:projection|output|lineage):./u;
-const ASK = 'ask an administrator, who can see its name';
+const ASK = 'ask an administrator, because its name is hidden from you';
 
 /** Returns whether a remainder can have this name. */
 export function isRemainderName(name: string): boolean {
@@ -87,15 +87,15 @@ export function remaindersOf(named: NamedProjections, lineages: readonly string[
         'output',
         one.projection,
         describeRemovedOutput(one),
-        'no restore or undo brings any of these events back afterwards',
+        'after that erasure, none of these events can be restored or brought back from a backup',
       ),
     ),
     ...lineages.map((lineage) =>
       remainder(
         'lineage',
         lineage,
-        `${lineage === HIDDEN_NAME ? 'another lineage' : `lineage ${lineage}`} in the archive's target keeps the content`,
-        'if its store is gone for good, run "graveyar backup retire", or remove its folder; a restore of that lineage then lacks the erased events too',
+        `${lineage === HIDDEN_NAME ? 'another lineage' : `lineage ${lineage}`} in the archive's target still has the erased content`,
+        'if the store of that lineage no longer exists, run "graveyar backup retire", or remove the folder of the lineage; a restore of that lineage then lacks the erased events too',
       ),
     ),
   ];

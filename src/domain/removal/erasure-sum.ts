@@ -115,7 +115,7 @@ export class ErasureSum {
         otherSpelling,
         'in another case or spelling, like Ann for ann or 7.0 for 7: search for it, and erase that value too',
       ),
-      ...leaves(elsewhere, 'in another place or form: search for it as text'),
+      ...leaves(elsewhere, 'in another place or inside a longer text: search for it as text'),
       ...(events > selected ? [`this erasure leaves ${rest} of ${counted(events, 'event')} in the same streams`] : []),
       ...findingWarnings(this.#findings, this.events === 0),
       ...this.#warnings,

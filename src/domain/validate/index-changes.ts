@@ -42,7 +42,7 @@ export function withIndex(choices: IndexChoices, { name, source, paths: given, t
   if (choices.fields.length >= limits.fieldIndexes) {
     throw invalidArgument(
       'name',
-      `"${name}" is one index too many`,
+      `"${name}" would exceed the limit on indexes`,
       `at most ${limits.fieldIndexes} indexes of fields`,
     );
   }
@@ -75,7 +75,7 @@ function pathOf(text: string, field: string): string {
 function validateName(name: string): void {
   validateText(name, 1, limits.indexNameBytes, () => 'name');
   if (!INDEX_NAME.test(name)) {
-    throw invalidArgument('name', 'is not a name for an index', 'a-z, 0-9, _ and, except at the start, -');
+    throw invalidArgument('name', 'is not a valid index name', 'a-z, 0-9, _ and, except at the start, -');
   }
   if (BUILT_IN_NAMES.includes(name)) {
     throw invalidArgument('name', `"${name}" is a built-in index, which can only be switched on or off`);

@@ -57,7 +57,11 @@ export function validateMetadataAppend(part: BareAppend): MetadataAppend {
   validateExpectedVersion(expectedVersion, () => 'expected_version.revision');
   const [event, ...others] = events;
   if (event?.type !== METADATA_EVENT_TYPE || others.length > 0) {
-    throw invalidArgument('events', 'do not set metadata', `one event of the type ${METADATA_EVENT_TYPE}`);
+    throw invalidArgument(
+      'events',
+      'are not valid for a metadata stream',
+      `one event of the type ${METADATA_EVENT_TYPE}`,
+    );
   }
   validateMetadataSize(event.data);
   validateEvent(event, '', 0);
@@ -119,7 +123,11 @@ function validatePart(part: StreamAppend, prefix: string, totals: Totals, checke
   validateUserStreamId(part.streamId, () => `${prefix}stream_id`);
   const [first] = part.events;
   if (first !== undefined && (first.arrivesErased ?? first.erasedFields)) {
-    throw invalidArgument(prefix + (first.erasedFields ? 'erased_fields' : 'erased'), 'is set', 'only in a sequence');
+    throw invalidArgument(
+      prefix + (first.erasedFields ? 'erased_fields' : 'erased'),
+      'is set',
+      'only in a request with sequence or imports',
+    );
   }
   return validateContent(part, prefix, totals, checked);
 }

@@ -57,9 +57,9 @@ function findMistaken(
 
 function mistake(path: string, { key }: QueryField, { type }: ProposedEvent): Error {
   const keys = key.map((one) => JSON.stringify(one)).join(' or ');
-  const problem = `an appended event of the type ${JSON.stringify(type)} has the value, but not under ${keys}`;
+  const problem = `an appended event of the type ${JSON.stringify(type)} contains the value that the condition looks for, but not under ${keys}`;
   const rule =
-    "the event's key, a list of its old and new keys, or allowOtherKey in the item if another field is meant";
+    'the key that the event uses, a list of the old and new keys, or allowOtherKey in the query item if you mean another field';
   const hinted = [`${problem}, so the condition may never fail`, ...keyHints(key, QUERY_KEY_HINTS)].join('. ');
   return invalidArgument(`condition.query.${path}.keys`, hinted.replace(/\.$/u, ''), rule);
 }

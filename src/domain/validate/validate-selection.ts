@@ -9,7 +9,8 @@ export function selectionProblem(given: {
   readonly hasCondition: boolean;
   readonly discard: boolean;
 }): readonly [problem: string, rule: string] | null {
-  if (given.all && given.hasCondition) return ['has all together with a condition', 'one of them'];
+  if (given.all && given.hasCondition)
+    return ['sets "all" together with ids, a time or a filter', 'either "all" or a selection'];
   if (given.all || given.hasCondition || !given.discard) return null;
   return ['is empty', 'ids, a time or a filter; to discard all parked events, set all to true'];
 }

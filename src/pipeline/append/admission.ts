@@ -125,14 +125,14 @@ export class Admission {
         this.#arm(left);
         return;
       }
-      const reason = `the append waited ${describeDuration(waitMillisMax)} without being decided`;
+      const reason = `the append waited ${describeDuration(waitMillisMax)} in the queue without being processed`;
       oldest.fail(new StoreError('DEADLINE_EXCEEDED', `${reason}; nothing was done`, { reason }));
     }
   }
 }
 
 function overloaded(unit: string, limit: number): StoreError {
-  const message = `the append queue is full: it takes ${limit} ${unit}; nothing was done, try again later`;
+  const message = `the append queue is full: its limit is ${limit} ${unit}; nothing was done, try again later`;
   const shares = sharesOf(limit, (call) => heldAppends(call, unit, ({ queue }) => queue !== null));
   return new SharedLimitError(message, { queue: `appends waiting to be decided, in ${unit}`, limit }, shares);
 }

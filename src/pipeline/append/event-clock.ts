@@ -29,7 +29,7 @@ import type { InFlightState } from './in-flight-state.ts';
 const LATEST_MICROS = 7_258_118_400_000_000;
 
 const JUMPED_AHEAD =
-  'the clock is far ahead of the newest event; retry when it has been steady for 15 minutes or, if it is right, restart the server with a larger --max-clock-step';
+  'the clock is far ahead of the newest event; retry when the clock has not jumped for 15 minutes or, if the clock is right, restart the server with a larger --max-clock-step';
 
 type EventClockOptions = Pick<AppendOptions, 'clock' | 'clockStepMillisMax' | 'observer' | 'logger'>;
 
@@ -189,11 +189,12 @@ export class EventClock {
       logger.info('the system clock has caught up with the newest event');
       return;
     }
-    const effect = 'new events get its time until the clock catches up, and their deadlines wait that much longer';
+    const effect =
+      'new events get the time of that event until the clock catches up, so their delays end that much later';
     logger.warn(`the newest event is ahead of the system clock: ${effect}`, {
       aheadSeconds: Math.round(micros / 1_000_000),
       advice:
-        'if this clock is right, a wrong one set the time of earlier events: export them, and import them into a new store with --keep-times',
+        'if this clock is right, earlier events got their time from a wrong clock: export the events, and import them into a new store with --keep-times',
     });
   }
 

@@ -203,7 +203,7 @@ function answerOne(pending: PendingAppend, answer: readonly AppendResult[] | Sto
  */
 function asOutcome(error: StoreError): StoreError {
   if (error.is('OUTCOME_UNKNOWN') || NOTHING_DONE.has(error.code)) return error;
-  const reason = `the group could not be made durable: ${error.message}`;
+  const reason = `the batch of appends could not be made durable: ${error.message}`;
   const message = 'the append may or may not become durable; sending it again with the same event ids is safe';
   return new StoreError('OUTCOME_UNKNOWN', `${message} (${reason})`, { reason }, { cause: error });
 }

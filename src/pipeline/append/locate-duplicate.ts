@@ -114,6 +114,6 @@ async function positionOf(
     inFlight.stream(streamId)?.positionOf(revision) ?? (await lookups.run(() => store.positionOf(streamId, revision)));
   if (position !== null) return position;
   if (ifForgotten !== undefined) return ifForgotten;
-  const reason = `stream "${streamId}" was deleted, or forgot these events, while the append was decided`;
+  const reason = `stream "${streamId}" was deleted, or these events were removed from it, while the append was checked for duplicates`;
   throw new StoreError('OUTCOME_UNKNOWN', `${reason}; repeat the append`, { reason });
 }

@@ -108,7 +108,7 @@ export class PendingAppend implements QueueItem<PendingAppend> {
       this.fail(new StoreError('NOT_SERVING', `nothing was done: ${message}`, { reason: message }, { cause: reason }));
     } else {
       const code = timedOut ? 'DEADLINE_EXCEEDED' : 'CANCELLED';
-      this.fail(new StoreError(code, `${why} before the append was decided; nothing was done`, { reason: why }));
+      this.fail(new StoreError(code, `${why} before the append was processed; nothing was done`, { reason: why }));
     }
   }
 

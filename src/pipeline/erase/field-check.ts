@@ -134,7 +134,8 @@ export class FieldCheck {
     const hints = [keyWarning([...data, ...metadata]) ?? [], keyHints([...data, ...metadata])].flat();
     const names = [...this.#missing].map((name) => JSON.stringify(name)).join(', ');
     const problem = `no selected event is known to have ${names}, so nothing was erased`;
-    const remedy = 'correct the name, or mark the field as optional, also if only removed events have it';
+    const remedy =
+      'correct the name, or mark the field as optional, which is also needed if only removed events have the field';
     return invalidArgument('fields', [`${problem}: ${remedy}.`, ...hints].join(' '));
   }
 }

@@ -88,7 +88,7 @@ export class GroupImports {
     if (jump === null) return null;
     this.#copiedBytes += jump.events[0]?.data.length ?? 0;
     if (this.#copiedBytes <= COPIED_BYTES_MAX) return null;
-    const message = `appends that skip revisions may copy ${COPIED_BYTES_MAX} bytes of stream metadata at once; nothing was appended: try again`;
+    const message = `appends that skip revisions may copy at most ${COPIED_BYTES_MAX} bytes of stream metadata at once; nothing was appended: try again`;
     return new StoreError('OVERLOADED', message, {
       queue: 'copied stream metadata, in bytes',
       limit: COPIED_BYTES_MAX,

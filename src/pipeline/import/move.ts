@@ -87,7 +87,7 @@ export class Move {
     if (first?.streamId === MOVE_STREAM && others.length === 0) return this.#change(sequence, first, signal, importer);
     for (const [at, { streamId, events }] of sequence.streams.entries()) {
       if (streamId === MOVE_STREAM || (isMoveStream(streamId) && events.some(({ type }) => type !== MOVE_SAVED))) {
-        throw invalidArgument(`appends[${at}].stream_id`, 'is reserved for the record of a move');
+        throw invalidArgument(`appends[${at}].stream_id`, 'is reserved for the state of a move from another store');
       }
     }
     if (this.#state?.importedEnd !== null) await this.stream.current(signal);
@@ -103,7 +103,11 @@ export class Move {
   ): Promise<readonly AppendResult[]> {
     const [event, ...others] = part.events;
     if ((event?.type !== MOVE_BEGUN && event?.type !== MOVE_COMPLETED) || others.length > 0) {
-      throw invalidArgument('appends[0].events', 'do not change a move', `one ${MOVE_BEGUN} or ${MOVE_COMPLETED}`);
+      throw invalidArgument(
+        'appends[0].events',
+        'neither begin nor complete a move from another store',
+        `one event of the type ${MOVE_BEGUN} or ${MOVE_COMPLETED}`,
+      );
     }
     await this.stream.current(signal);
     const places = sourcePlaces(this.#parts.reads, signal);
@@ -119,7 +123,11 @@ export class Move {
     const last = await places.lastEvent();
     // Only an administrator may close a store again that applications use.
     if (last !== null && last.sourcePosition === undefined && (this.#state === null || importer !== undefined)) {
-      throw invalidArgument('appends', 'begin a move in a store with events of applications', 'a new store');
+      throw invalidArgument(
+        'appends',
+        'begin a move from another store, but this store already has events of applications',
+        'a new store',
+      );
     }
     // As after a fork, the time keeps our positions apart from those of a rehearsal.
     const bases = { positionBase: this.#parts.clock.nowMicros(), revisionBase: REVISION_BASE };
@@ -139,5 +147,5 @@ export class Move {
 }
 
 function notMoving(): Error {
-  return invalidArgument('appends', 'have source positions or the record of a move, but no move is in progress');
+  return invalidArgument('appends', 'have source positions or change the state of a move, but no move is in progress');
 }

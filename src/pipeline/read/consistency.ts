@@ -91,7 +91,7 @@ export function awaitLinearizable(
  * events that were erased meanwhile. Rejects like {@link awaitLinearizable}.
  */
 export async function awaitCatchUp(parts: ConsistencyParts, signal: AbortSignal): Promise<void> {
-  await awaitLinearizable(parts, 'what happened while this member was away', signal);
+  await awaitLinearizable(parts, 'the changes that this member missed while it was offline', signal);
 }
 
 /** A local read promises nothing about new events, so a stalled disk must not hold it up. */
@@ -146,7 +146,9 @@ async function bounded(
 ): Promise<void> {
   const expired = (): StoreError => {
     const reason = `waited ${describeDuration(waitMillis)} for ${wanted}`;
-    return new StoreError('DEADLINE_EXCEEDED', `the request ${reason}: another member may have it`, { reason });
+    return new StoreError('DEADLINE_EXCEEDED', `the request ${reason}: another member may be more up to date`, {
+      reason,
+    });
   };
   const left = new AbortController();
   const look = (): void => {

@@ -52,7 +52,7 @@ function lookupAdvice(lookups: readonly Lookup[], indexes: readonly IndexStatus[
 function withoutIndex(lookup: Lookup, indexes: readonly IndexStatus[]): string {
   const limited = indexes.find((index) => answers({ ...index, types: null }, lookup));
   if (limited !== undefined) {
-    return `The index ${limited.name} helps only searches that name some of its event types, and no others.`;
+    return `The index ${limited.name} covers only certain event types. A search can use it only if it is limited to some of those types.`;
   }
   return `An index would help. An administrator can run: ${createIndexCommand(lookup.source, lookup.paths)}`;
 }

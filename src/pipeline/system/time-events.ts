@@ -42,7 +42,13 @@ export function appendTimeEvents({ pipeline, store, clock, logger, leads }: Time
     if (!leads() || store.removals === 0 || store.refuseAppend(0, 'events') === null) return;
     await appendTimeEvent(pipeline, signal);
   };
-  const task = { task: 'advance the time of a full store', clock, logger, signal, pauseMillis: TIME_EVENT_MILLIS };
+  const task = {
+    task: 'append the time event that lets events expire while the disk is full',
+    clock,
+    logger,
+    signal,
+    pauseMillis: TIME_EVENT_MILLIS,
+  };
   const cancel = clock.setTimer(TIME_EVENT_MILLIS, () => void keepRepeating(task, appendIfNeeded));
   return () => {
     cancel();

@@ -338,7 +338,12 @@ export class Accounts {
       // A longer sign-in could outlive the token behind it.
       if (token === null || (shift > 0 && token.parent !== undefined)) return [];
       return [{ kind: 'token', value: { ...token, expiresAt: token.expiresAt + shift } }];
-    }).catch((error: unknown) => logger.warn('a token keeps the expiry of a wrong clock; revoke it', { id, error }));
+    }).catch((error: unknown) =>
+      logger.warn(
+        'a token got its expiry time from a wrong clock, and the time could not be corrected; revoke the token',
+        { id, error },
+      ),
+    );
   }
 
   /** The tokens that have not expired, sorted by user, without sign-in tokens. */
@@ -458,7 +463,7 @@ export function checkTokenId(id: string): string {
 }
 
 function checkName(name: string, field: string): void {
-  if (!NAME.test(name)) throw invalidArgument(field, 'is not a name', NAME_RULE);
+  if (!NAME.test(name)) throw invalidArgument(field, 'is not a valid name', NAME_RULE);
 }
 
 function checkNotBuiltIn(name: string): void {

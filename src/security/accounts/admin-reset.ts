@@ -95,7 +95,10 @@ async function take(file: string, { access, leader, clock, logger }: ResetParts)
   } finally {
     access.audit.called({ ...call, method: 'users reset-admin', target: user.name, outcome });
   }
-  logger.warn('reset the password of an administrator, as a file in the data directory asked', { user: user.name });
+  logger.warn(
+    'reset the password of an administrator, as requested by "graveyar users reset-admin" through a file in the data directory',
+    { user: user.name },
+  );
 }
 
 function refuseOutdated(requestedAt: number, passwordSetAt: number, now: number): void {

@@ -45,9 +45,9 @@ export function refuseLimitedClusterActions({ grants }: StoredRole, known: Store
 function checkPattern(pattern: string, field: string): void {
   validateText(pattern, 1, limits.streamIdBytes, () => field);
   if (isSystemStream(pattern))
-    throw invalidArgument(field, 'names system streams', 'streams that are no system streams');
+    throw invalidArgument(field, 'names system streams', 'any streams except system streams');
   if (pattern.slice(0, -1).includes('*')) {
-    throw invalidArgument(field, 'has a "*" before its end', 'a stream id, or the beginning of ids and "*"');
+    throw invalidArgument(field, 'has a "*" before its end', 'a stream id, or a prefix followed by "*"');
   }
 }
 

@@ -33,8 +33,8 @@ export interface FirstAdministratorParts {
 export const FIRST_ADMINISTRATOR = 'admin';
 const RETRY_MILLIS = 250;
 const NO_ADMINISTRATOR =
-  'no user has the role admin, and the password of the first administrator is ignored, because it is not the first ' +
-  'user: create one with graveyar users reset-admin';
+  'no user has the role admin, and the password for the first administrator is ignored, because the store already has a ' +
+  'user: create an administrator with graveyar users reset-admin';
 
 export class FirstAdministrator {
   readonly #parts: FirstAdministratorParts;

@@ -74,6 +74,6 @@ async function restore(parts: KeeperParts, known: Verified | null, signal: Abort
   }
   const call = { caller: null, address: '', forwarded: false, client: null };
   access.audit.called({ ...call, method: '--admin-password-file', target: NAME, outcome: 'ok' });
-  logger.info('gave the administrator the password of its file, and the role admin', { user: NAME });
+  logger.info('gave the administrator the password from the password file, and the role admin', { user: NAME });
   return null;
 }

@@ -32,7 +32,7 @@ export function refuseLockout(directory: AccessDirectory, change: AccessChange, 
   const isLast = before.length > 0 && after.length === 0;
   if (!isLast && (after.some(canSignIn) || !before.some(canSignIn))) return;
   const right = hasAdministrator ? `the role ${ADMINISTRATOR}` : 'the action "users"';
-  const left = isLast ? `no user with ${right}` : `only users without a password with ${right}`;
+  const left = isLast ? `no user with ${right}` : `${right} only to users without a password`;
   const advice = `first give ${right} to another user with a password`;
   const { kind, value } = change;
   const field = { user: 'roles', role: 'grants', 'user-removed': 'name', 'role-removed': 'name' }[kind];

@@ -99,7 +99,7 @@ export class Authenticator {
     const reasons = [
       'no name in the client certificate is a user, and the call has no other credentials',
       ...(ignoredNames?.() ?? []),
-      'the names that count are DNS names and e-mail addresses among the subject alternative names, and the common name if there is only one',
+      'the server looks for a user name in the DNS names and e-mail addresses among the subject alternative names, and in the common name if there is only one',
     ];
     throw unauthenticated(reasons.join('; '));
   }

@@ -225,12 +225,12 @@ function expired(waitMillisMax: number, advice: string | undefined): StoreError<
 }
 
 function overtaken(): StoreError<'OVERLOADED'> {
-  const message = `new events may have matched the append's condition after each of ${SEARCHES_MAX} searches; nothing was done: try again later, or use a narrower query`;
+  const message = `the append's condition was evaluated ${SEARCHES_MAX} times, and each time new events arrived that may match it; nothing was done: try again later, or use a narrower query`;
   return new StoreError('OVERLOADED', message, { queue: 'searches for one condition', limit: SEARCHES_MAX });
 }
 
 function overloaded(unit: string, limit: number, advice: string | undefined): StoreError<'OVERLOADED'> {
-  const message = `too many append conditions are being evaluated: the server takes ${limit} ${unit}; nothing was done, try again later${advice === undefined ? '' : `. ${advice}`}`;
+  const message = `too many append conditions are being evaluated: the limit is ${limit} ${unit}; nothing was done, try again later${advice === undefined ? '' : `. ${advice}`}`;
   const isHere = ({ condition, queue, decided }: PendingAppend) => condition !== null && queue === null && !decided;
   const shares = sharesOf(limit, (call) => heldAppends(call, unit, isHere));
   return new SharedLimitError(message, { queue: `appends with a condition, in ${unit}`, limit }, shares);

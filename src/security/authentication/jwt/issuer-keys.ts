@@ -122,7 +122,7 @@ export class IssuerKeys {
   #report(reason: string): void {
     if (reason === this.#problem) return;
     this.#problem = reason;
-    const known = this.#current === null ? 'JWTs are refused' : 'the previous ones stay in use';
+    const known = this.#current === null ? 'JWTs are refused' : 'the previous keys stay in use';
     this.#logger.warn(`cannot read the keys of the JWT issuer; ${known}`, { reason });
   }
 }

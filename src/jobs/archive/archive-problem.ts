@@ -13,11 +13,11 @@ const ADVICE = 'give all members the same settings';
 export function differenceOf(own: ArchiveSettings | null, checkpoint: ArchiveCheckpoint | null): string | null {
   if (checkpoint?.isOn !== true) {
     if (own === null) return null;
-    return `this member has --archive-to, but the leader does not archive; until it does, this member reclaims nothing new: upgrade all members, and ${ADVICE}`;
+    return `this member has --archive-to, but the leader does not archive; until the leader archives, this member does not reclaim the disk space of newly removed events: upgrade all members, and ${ADVICE}`;
   }
   if (own === null) return `this member has no --archive-to, so archiving stops if it leads: ${ADVICE}`;
   if (own.target !== checkpoint.target) {
-    return `this member has --archive-to ${own.target}, but the leader archives to ${checkpoint.target}, so this member reclaims nothing: ${ADVICE}`;
+    return `this member has --archive-to ${own.target}, but the leader archives to ${checkpoint.target}, so this member reclaims no disk space: ${ADVICE}`;
   }
   if (own.keepMillis === checkpoint.keepMillis) return null;
   return `this member keeps the archive ${describeKeep(own)}, but the leader keeps it ${describeKeep(checkpoint)} (--archive-keep): ${ADVICE}`;
@@ -31,4 +31,4 @@ function describeKeep({ keepMillis }: ArchiveSettings): string {
 export const SILENCE_MILLIS = 60_000;
 
 /** The message for a leader that has reported neither progress nor an error. */
-export const SILENT_LEADER = `the leader has archived nothing for ${describeDuration(SILENCE_MILLIS)} or more: the target hangs, there is no leader, or its version cannot archive`;
+export const SILENT_LEADER = `the leader has archived nothing for ${describeDuration(SILENCE_MILLIS)} or more: the archive's target does not respond, there is no leader, or the leader's version cannot archive`;

@@ -73,7 +73,10 @@ async function checkManifest({ target, manifest }: Archive): Promise<void> {
 
 async function checkMarks(archive: Archive): Promise<void> {
   const { io, target, lacksMark } = archive;
-  if (lacksMark) throw new ArchiveDamage(`${target.url} has lost a mark`);
+  if (lacksMark)
+    throw new ArchiveDamage(
+      `${target.url} has lost a file in its "marks" folder, which records how far the archive is complete`,
+    );
   for (const mark of [archive.mark('end'), archive.mark('erased')].filter((one) => one !== undefined)) {
     const damage = await io.findAlteration(MARKS, mark);
     if (damage === null) continue;

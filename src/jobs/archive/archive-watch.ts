@@ -40,7 +40,8 @@ export interface WatchParts {
 const LOOK_MILLIS = 500;
 /** A new leader needs a moment to write its settings into a checkpoint. */
 export const DIFFERENCE_MILLIS = 5_000;
-const SWITCHED_OFF = 'archiving is switched off, so the erasure reaches it only when it is switched on again';
+const SWITCHED_OFF =
+  'archiving is switched off, so the events are erased from the archive only when archiving is switched on again';
 
 export class ArchiveWatch {
   readonly #parts: WatchParts;

@@ -83,7 +83,7 @@ export class ArchiverInstance implements JobInstance {
     this.#fence = new FencedCheckpoint({ ...parts, random: randomFraction }, ARCHIVE_STREAM, stored.revision);
     this.#appends = new LastError('archive', parts, first.error);
     this.#maintenance = new LastError('erase, merge or prune in the archive', parts, null);
-    this.#moments = new LastError('find the restorable moments', parts, null);
+    this.#moments = new LastError('determine which points in time can be restored', parts, null);
     this.#scrub = new ArchiveScrub(parts.clock);
     this.#feeding = this.#keepFeeding();
     this.recording = this.#keepRecording();
@@ -133,7 +133,8 @@ export class ArchiverInstance implements JobInstance {
     for (const name of this.#damaged ?? []) archive.setAside(name);
     if (archive.end < archived) {
       this.#damaged ??= new Set();
-      const message = 'the archive has lost files, so their events are archived again: nothing else may remove them';
+      const message =
+        'the archive has lost files, so their events are archived again: make sure that no other program or lifecycle rule removes files from the archive';
       parts.logger.warn(message, { target: parts.own.target, has: archive.end, had: archived });
     }
     const maintenance = new ArchiveMaintenance(archive, parts, caveat);
@@ -224,7 +225,7 @@ export class ArchiverInstance implements JobInstance {
     for (const { from, to } of checkpoint.lost.filter((one) => !before.lost.some(({ from }) => from === one.from))) {
       const moments = { from: new Date(from / 1000).toISOString(), to: new Date(to / 1000).toISOString() };
       this.#parts.logger.warn(
-        'events were reclaimed before they were archived: these moments cannot be restored',
+        'events were reclaimed before they were archived: the store cannot be restored to a point in time in this range',
         moments,
       );
     }

@@ -22,6 +22,6 @@ export function withTypes({ name, source, settings }: GroupDefinition, filter: F
     validateQuery(query, 'filter.query');
     return { settings, source: { ...source, filter: { ...filter, query } } };
   }
-  const message = `consumer group "${name}" exists with another source, which can only gain types: use another name, or delete the group`;
+  const message = `consumer group "${name}" exists with another source, and the only possible change to a source is to add event types: use another name, or delete the group`;
   throw new StoreError('GROUP_EXISTS', message, { group: name });
 }

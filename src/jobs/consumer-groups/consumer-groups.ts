@@ -239,9 +239,11 @@ export class ConsumerGroups {
     const { delayMillis = 0 } = directory.get(request.name).definition.settings;
     const outcome = await this.#changing(directory, directory.seek(request, check, checkPush));
     if (outcome.dueFrom !== undefined) return outcome;
-    const advice = `to go on with the events that became due then, seek to ${describeDuration(delayMillis)} earlier`;
+    const advice = `to continue with the events that became due at that time, seek to ${describeDuration(delayMillis)} earlier`;
     const isDelayed = delayMillis > 0 && request.to.kind === 'time';
-    const delayWarning = isDelayed ? `the time refers to when events were created; ${advice}` : undefined;
+    const delayWarning = isDelayed
+      ? `the time of a seek refers to when events were created, not to when they are due; ${advice}`
+      : undefined;
     return { ...outcome, startWarning: this.startWarning(request.to) ?? delayWarning };
   }
 

@@ -55,15 +55,18 @@ const SCHEDULE_MILLIS = 200;
 const HIDDEN = "the stream's ACL hides it from the creator of the consumer group";
 const DOUBTS = {
   erasedMatch: 'the consumer group has passed the event, but its filter tests tags, which were erased',
-  erasedKey: 'the event may still wait behind a slow one: the tag that would tell was erased',
+  erasedKey:
+    'the event may still wait behind a slow event with the same tag, but the store cannot tell, because the tag was erased',
   acl: "the consumer group has passed the event, but the stream's ACL may have been different then",
   owner: "the consumer group has passed the event, and pushed it only if the webhook's owner could read it then",
   creator: 'the consumer group has passed the event, and delivered it only if its creator could read it then',
-  addedType: 'the consumer group has passed the event, perhaps before its filter gained the type',
+  addedType: 'the consumer group has passed the event, perhaps before the event type was added to its filter',
   seek: 'a seek has skipped the events near this one that were not settled, and the store does not record which',
-  erasedTime: 'the due time was erased, so the event is not delivered, unless that happened before',
+  erasedTime:
+    'the due time was erased, so the event will not be delivered, but it may have been delivered before the erasure',
   restart: 'the event was due before the time of the last seek, and was either settled or skipped',
-  start: 'the consumer group has passed the event, but the release that created it did not record its start',
+  start:
+    'the consumer group has passed the event, but may have started after it: the release that created the consumer group did not record its start',
 };
 
 /** Reads the event. Rejects as a read does, and with INVALID_ARGUMENT if the event is not there. */

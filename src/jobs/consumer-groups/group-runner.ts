@@ -277,13 +277,12 @@ export class GroupRunner implements ConsumerHost {
     const { dispatcher } = this;
     const since = this.now() - STALL_MILLIS;
     if (dispatcher.isStopped || !dispatcher.holders.canAnyTake()) return null;
-    if ((this.#feed.loadingSince ?? Infinity) <= since)
-      return "a read of its events does not end: check the leader's disk";
+    if ((this.#feed.loadingSince ?? Infinity) <= since) return "a read of its events is stuck: check the leader's disk";
     const { delayed, open } = dispatcher.counts;
     const mayOvertake = this.#postponed !== null && this.definition.settings.strategy !== 'single';
     if (!mayOvertake || this.#advancedAt > since || delayed < this.#bufferEvents) return null;
     if (lag <= open + dispatcher.postponed.events) return null;
-    return `its buffer is full with ${counted(delayed, 'event')} to be retried, so later events wait: mend or park the failing events, or raise --buffer`;
+    return `its buffer is full with ${counted(delayed, 'event')} to be retried, so later events wait: fix the cause of the failures, park the failing events, or raise --buffer`;
   }
 
   /**

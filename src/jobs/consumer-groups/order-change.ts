@@ -14,7 +14,7 @@ export function checkOrderChange(before: GroupSettings, after: GroupSettings, ch
   if (orderOf(before) === orderOf(after)) return;
   const field = before.strategy === after.strategy ? 'settings.tag_prefix' : 'settings.strategy';
   if (checkpoint.postponed.length > 0) {
-    const problem = `cannot change while slow streams or tags are postponed (currently ${countText(checkpoint.postponed.length)})`;
+    const problem = `cannot change while streams or tags wait behind a slow event (currently ${countText(checkpoint.postponed.length)})`;
     throw invalidArgument(field, problem, 'a change after their events are settled or parked');
   }
   if (after.parkedPolicy === 'hold' && checkpoint.parked > 0) {

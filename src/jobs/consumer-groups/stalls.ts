@@ -7,7 +7,7 @@ import { countText } from '../../domain/validate/validate-text.ts';
 import type { Logger } from '../../runtime/telemetry/logger.ts';
 import { PARKED_MAX } from './dispatch/parking-lot.ts';
 
-const PARKED_LIMIT = `${countText(PARKED_MAX)} events are parked, the most allowed, so others are retried instead: replay or discard parked events`;
+const PARKED_LIMIT = `${countText(PARKED_MAX)} events are parked, the most allowed, so further failing events are retried instead of parked: replay or discard parked events`;
 const POSTPONED_LIMIT =
   'too many streams or tags wait behind an event that is not settled, so no more events are read: settle or park these events';
 

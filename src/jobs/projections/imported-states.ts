@@ -71,14 +71,18 @@ export function importedBytes(item: Readonly<Record<string, string | number>>): 
 export function checkImportable({ definition, checkpoint: { imported, isStarted, end, clearing } }: Subject): void {
   const hasRun = imported === null ? isStarted || end > 0 : imported === 'started';
   if (!hasRun && clearing === null) return;
-  throw projectionError('PROJECTION_EXISTS', definition.name, 'is in use, so it takes no imported states');
+  throw projectionError(
+    'PROJECTION_EXISTS',
+    definition.name,
+    'has already been started or is being reset, so states cannot be imported into it',
+  );
 }
 
 /** Returns the change that starts a projection. Throws PROJECTION_NOT_READY during an import. */
 export function starting({ definition, checkpoint: { imported, clearing } }: Subject): Partial<Checkpoint> {
   if (imported === 'incomplete' && clearing === null) {
     const advice = 'import again, or reset it to rebuild its states from the events';
-    throw projectionError('PROJECTION_NOT_READY', definition.name, `was not taken over completely; ${advice}`);
+    throw projectionError('PROJECTION_NOT_READY', definition.name, `was not imported completely; ${advice}`);
   }
   return { isStarted: true, imported: imported && 'started' };
 }

@@ -263,7 +263,11 @@ export class Projections {
       if (fault?.position === position) return { checkpoint: skipping(checkpoint, fault) };
       if (checkpoint.skipped === position) return null;
       const actual = fault === null ? runner.status : `faulted at position ${fault.position}`;
-      throw invalidArgument('position', `server projection "${name}" is ${actual}`, 'the position of its fault');
+      throw invalidArgument(
+        'position',
+        `server projection "${name}" is ${actual}`,
+        'the position at which the projection is faulted',
+      );
     });
   }
 
@@ -424,5 +428,9 @@ function mayBeRebuilt(runner: Runner, before: Checkpoint, erased: ErasedState): 
 function hasReached({ checkpoint, status, definition }: Runner, position: number): boolean {
   if (checkpoint.clearing === null && completeEnd(checkpoint) > position) return true;
   if (status === 'running' || status === 'resetting') return false;
-  throw projectionError('PROJECTION_NOT_READY', definition.name, `is ${status}, and lacks position ${position}`);
+  throw projectionError(
+    'PROJECTION_NOT_READY',
+    definition.name,
+    `is ${status}, and has not processed position ${position}`,
+  );
 }

@@ -186,7 +186,7 @@ export class Round implements Reading {
         const { consumed, steps, fault } = await feed.script.fold(events, host);
         const failed = fault === null ? -1 : defined(events[consumed], 'the event of a fault').position;
         if (failed >= withErasedFields) {
-          const cause = `fails at position ${failed}, after fields of position ${withErasedFields} were erased`;
+          const cause = `fails at position ${failed}, after fields of the event at position ${withErasedFields} were erased`;
           throw invalidArgument('script', cause, 'a script that accepts null for those fields');
         }
         for (const step of steps) {

@@ -151,7 +151,11 @@ export class Runner {
     if (checkpoint.erasuresEnd >= Math.min(erasuresEnd, this.relevantErasuresEnd) || checkpoint.clearing !== null)
       return true;
     if (feed !== null || lastError === null) return feed?.isPerStream === false;
-    throw projectionError('PROJECTION_NOT_READY', this.definition.name, `cannot follow an erasure: ${lastError}`);
+    throw projectionError(
+      'PROJECTION_NOT_READY',
+      this.definition.name,
+      `cannot update its states after an erasure: ${lastError}`,
+    );
   }
 
   /** Throws PROJECTION_NOT_READY if the states and the position do not fit the events. */
@@ -160,7 +164,7 @@ export class Runner {
     throw projectionError(
       'PROJECTION_NOT_READY',
       this.definition.name,
-      'needs a reset, because the store was salvaged, or was restored to a point before a reset or deletion',
+      'needs a reset, because the store was salvaged from a damaged archive, or was restored to a point in time before the projection was reset or deleted',
     );
   }
 

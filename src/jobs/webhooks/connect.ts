@@ -99,7 +99,10 @@ async function allowedAddresses(place: HostPort, { allowed, names }: Network, si
   const found = allows(allowed, place, null) ? await lookUp(place.host, names, signal, onAlias) : [];
   const addresses = found.filter((address) => allows(allowed, place, address, isAlias));
   if (addresses.length > 0) return addresses;
-  const where = found.length === 0 ? '' : ` at ${found.join(', ')}; a private address must be listed itself`;
+  const where =
+    found.length === 0
+      ? ''
+      : ` at ${found.join(', ')}; a private IP address must be listed explicitly, not only by its host name`;
   throw new Error(`--webhook-allow does not allow ${printHostPort(place)}${where}`);
 }
 

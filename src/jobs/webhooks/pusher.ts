@@ -222,7 +222,7 @@ export class Pusher {
       consumer.refuse(dispatched.delivery, refusal, reason);
       if (!isInDoubt) continue;
       this.#stall(
-        `${webhook.url} answers ${answer.summary}, last to the event at position ${event.position}, and has accepted nothing meanwhile; ` +
+        `${webhook.url} answers ${answer.summary}, most recently to the event at position ${event.position}, and has accepted no other event meanwhile, so the receiver may be at fault; ` +
           `retrying; to park such events anyway, add ${answer.status} to the webhook's refusals`,
       );
     }

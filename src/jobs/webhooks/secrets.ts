@@ -73,7 +73,10 @@ export function sealAnswer(answer: string, event: RecordedEvent, secrets: Secret
 export function openReason(reason: string, event: RecordedEvent | null, keys: () => readonly string[]): string {
   return reason.replace(SEALED_ANSWER, (_, sealed: string) => {
     const derived = event === null ? [] : keys().map((key) => answerKey(key, event));
-    return printable(open(sealed, derived) ?? '(the answer is gone, because the event or the key was removed)');
+    return printable(
+      open(sealed, derived) ??
+        '(the response of the receiver cannot be decrypted, because the event or the webhook key was removed)',
+    );
   });
 }
 

@@ -132,7 +132,9 @@ export class Webhooks implements GroupWebhooks {
     await hidden([]);
     signal.throwIfAborted();
     if (this.#reserved + webhook.requestsMax > connectionsMax) {
-      throw new Error(`all webhooks together may have ${connectionsMax} requests at once: allow some of them fewer`);
+      throw new Error(
+        `all webhooks together may have ${connectionsMax} requests at once: lower the concurrent requests (--requests) of this or another webhook`,
+      );
     }
     this.#reserved += webhook.requestsMax;
     let consumer: PusherParts['consumer'] | undefined;

@@ -22,7 +22,8 @@ import type { GroupDefinition } from '../state/records.ts';
 import { eventFrom, LOCAL } from '../../../pipeline/read/stream-reads.ts';
 import type { DelayParts } from './store-clock.ts';
 
-const WARNING = 'events were removed before a consumer group got to them: keep events until they are due';
+const WARNING =
+  'events were removed before a consumer group got to them: make sure that retention and deletions keep events until they are due';
 const WARNING_PAUSE_MILLIS = 60_000;
 
 type MissedParts = DelayParts & { readonly logger: Logger; readonly nextTurn: () => Promise<void> };

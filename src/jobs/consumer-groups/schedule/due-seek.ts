@@ -35,7 +35,7 @@ export async function planDueSeek(
   if (to.kind === 'after' || to.kind === 'revision')
     throw invalidArgument(
       'after',
-      `cannot be used, because "${name}" goes by due times`,
+      `cannot be used, because consumer group "${name}" delivers events by their due times`,
       'a time, the start or the end',
     );
   await startPlace(parts, definition, { kind: 'end' }, store, signal);

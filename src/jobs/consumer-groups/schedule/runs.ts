@@ -150,7 +150,10 @@ export class Runs {
 
   async #load({ stream, state, loaded }: Run): Promise<void> {
     const links = await stream.read(state.taken + loaded.length, this.#signal);
-    if (links.length === 0) throw new Error(`the stream ${stream.streamId} has lost links: a seek makes them anew`);
+    if (links.length === 0)
+      throw new Error(
+        `the stream ${stream.streamId}, which holds the schedule of the consumer group, has lost entries: seek the consumer group to rebuild the schedule`,
+      );
     loaded.push(...links);
   }
 

@@ -29,14 +29,14 @@ export function deployedOf(deployment: Deployment): Deployed {
 /** Returns whether the version is higher. Throws PROJECTION_CHANGED if it names two scripts. */
 export function isUpgrade({ name, deployed }: Definition, { version, digest }: Deployed): boolean {
   if (deployed?.version !== version || deployed.digest === digest) return version > (deployed?.version ?? 0);
-  const predicate = `has version ${version} with another script or other options; nothing was saved: raise the version`;
+  const predicate = `already has version ${version} with another script or other options; nothing was saved: raise the version`;
   throw projectionError('PROJECTION_CHANGED', name, predicate);
 }
 
 /** Throws PROJECTION_CHANGED if an update without a version would replace a deployed script. */
 export function checkUnversioned(current: Definition, revised: Definition): void {
   if (current.deployed === undefined || digestOf(current) === digestOf(revised)) return;
-  const predicate = `was deployed with version ${current.deployed.version}, and this update has none; nothing was saved: deploy a higher version, or edit the script in the page`;
+  const predicate = `was deployed with version ${current.deployed.version}, and this update has none; nothing was saved: deploy a higher version, or edit the script on the web page`;
   throw projectionError('PROJECTION_CHANGED', current.name, predicate);
 }
 

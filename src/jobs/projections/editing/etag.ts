@@ -26,7 +26,8 @@ export function etagOf(definition: Definition): string {
 export function checkEtag(etag: string, current: Definition, revised: Definition): void {
   const isRepeated = etag.startsWith(prefixOf(current, current.version - 1)) && isDeepStrictEqual(revised, current);
   if (isRepeated || etag === etagOf(current)) return;
-  const predicate = 'was changed or created again since you read it; nothing was saved: get it, and repeat your edit';
+  const predicate =
+    'was changed or created again since you read it; nothing was saved: read the projection again, and repeat your edit';
   throw projectionError('PROJECTION_CHANGED', current.name, predicate);
 }
 

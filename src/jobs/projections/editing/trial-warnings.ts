@@ -21,7 +21,7 @@ export function editWarnings(saved: Runner | undefined, script: string, from: nu
   if (at === undefined || round.fault !== null || (from <= at && at < round.end)) return warnings;
   return [
     ...warnings,
-    `this trial has not met the event at position ${at}, where the saved projection is faulted; resume it there`,
+    `this trial did not include the event at position ${at}, where the saved projection is faulted; to test that event, resume the trial from the fault`,
   ];
 }
 
@@ -47,7 +47,7 @@ export async function whyNoStep(
     }
     const types = [...new Set(events.map(({ type }) => JSON.stringify(type)))].slice(0, TYPES_SHOWN);
     if (types.length > 0)
-      return `no searched event of the source has a handler; its first types are ${types.join(', ')}`;
+      return `the script has no handler for any event that was found in the source; the first event types there are ${types.join(', ')}`;
     if (clock.monotonicMillis() < deadline || batch.end >= end) continue;
     range = ` between the positions ${from} and ${batch.end}`;
     break;

@@ -76,7 +76,7 @@ export class Trial implements RoundObserver {
     }
     signal.throwIfAborted();
     if (resumed && standingStill(given.name, saved).checkpoint.end !== from)
-      throw notResumed(given.name, 'it has moved on');
+      throw notResumed(given.name, 'its position changed during the trial');
     const outcome = this.#outcomeOf(round, end);
     const warnings = [...(await scriptWarnings(parts, store)), ...editWarnings(saved, given.script, from, round)];
     if (this.#steps.length === 0 && round.fault === null && !this.isLate())

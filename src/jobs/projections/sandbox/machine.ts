@@ -339,7 +339,8 @@ export class Machine {
 
   #eventFor(what: string): SentEvent | null {
     const usage = this.#usage;
-    if (usage.event === null) usage.problem ??= `${what} comes from the event, so the top level cannot use it`;
+    if (usage.event === null)
+      usage.problem ??= `${what} is derived from the current event, so a script can use it only inside a handler`;
     return usage.event;
   }
 }

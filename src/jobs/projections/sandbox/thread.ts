@@ -16,7 +16,7 @@ const TICKS = 20;
 const HEAP_MIB = 96;
 /** An instance of QuickJS takes about 250 KiB of the heap, mostly for its table of functions. */
 const INSTANCE_MIB = 0.3;
-const SLOW_TRIAL = `the script takes longer than ${scriptLimits.contendedSeconds} seconds, which is the limit of a trial while server projections wait`;
+const SLOW_TRIAL = `the script takes longer than ${scriptLimits.contendedSeconds} seconds, which is the limit of a trial while server projections are waiting to run`;
 
 /** The thread that runs all scripts of a sandbox. */
 export class ScriptThread {

@@ -6,26 +6,26 @@
 
 const TEXTS = {
   locale:
-    'toLocaleString(), localeCompare() and their like ignore locales and time zones: times are in UTC, and texts sort by code point; put the local day into the event, or add the offset yourself',
+    'toLocaleString(), localeCompare() and similar methods ignore locales and time zones: times are in UTC, and texts sort by code point; put the local day into the event, or add the offset yourself',
   'own-rules':
-    "it runs without KurrentDB's rules, because a member was older than 0.4.0 at its creation; update it with --kurrent-rules",
+    "the projection runs without KurrentDB's rules, because a member ran a release before 0.4.0 when the projection was created; update it with --kurrent-rules",
   'earlier-output':
-    'an earlier projection with this name had left its output, so this one may emit the same events a second time',
+    'an earlier projection with this name left its output in the store, so this projection may emit the same events a second time',
   metadata: 'KurrentDB also passes changes of stream metadata and deletions to $any, and this store does not',
   'no-source': 'the script has no source, so it gets no events',
   memory:
-    'the script relies on something that KurrentDB keeps in memory between events, such as a global variable, or NaN, a Date or a shared object in the state; here only the JSON of the state lasts, so keep plain values there',
+    'the script relies on something that KurrentDB keeps in memory between events, such as a global variable, or NaN, a Date or a shared object in the state; this store keeps only the JSON of the state between events, so put plain JSON values into the state',
   'own-output':
     'the script emits events that it also selects; KurrentDB passes them to the script, and this store does not; handle them in a second projection',
   clock: 'the script reads the clock, which shows the time of the event here, and the current time in KurrentDB',
   'top-level-clock':
-    'the top level reads the clock, which shows the year 1970 while the script chooses its source, event types and options; do not derive them from the time',
+    'the script reads the clock outside of a handler, where the clock shows the year 1970 while the script chooses its source, event types and options; do not derive them from the time',
   collection:
     'a Map or Set appears as {}, and keeps its entries only in a small state without partitions; KurrentDB loses them at a restart; use an object or an array',
   'dead-link':
-    'a link to a removed or unreadable event has reached no handler; KurrentDB may pass it to $any, without type and data',
+    'a link to a removed or unreadable event was not passed to any handler; KurrentDB may pass it to $any, without type and data',
   'foreign-link':
-    "a link has led the script out of its source, with the owner's rights; whoever may append to the source can so pass it any event that the owner may read; if its readers must not see those, give it an owner with fewer rights, and reset it",
+    "the script has followed a link to an event outside its source, with the rights of the projection's owner; in this way, anyone who may append to the source can pass the script any event that the owner may read; if the projection's readers must not see those events, give the projection an owner with fewer rights, and reset it",
   'link-handler':
     'the handler "$>" gets only links that other links point to; every other link is replaced by its event',
   'link-streams': '$streams lacks the streams that begin with a link or a removed event, which KurrentDB lists',
@@ -39,7 +39,7 @@ const TEXTS = {
   category:
     'a category with "-" selects the streams that begin with it; by default, KurrentDB ends a category at the first "-"',
   'stream-list':
-    'a $category- stream has links to first events, and events of the type $@ in KurrentDB; delete $stream_by_category with its output, and enable it again',
+    'a $category- stream contains links to the first event of each stream, whereas in KurrentDB it contains events of the type $@; delete $stream_by_category with its output, and enable it again',
   'system-events': "the script selects KurrentDB's system events, which scripts do not get here",
   'built-in': 'the script replaces a built-in method, which has no effect here; write a function instead',
   shared:

@@ -36,7 +36,7 @@ async function absentSourceWarnings(script: ScriptDefinition | undefined, store:
   const absent = reserved.find((streamId) => !heads.has(streamId));
   if (absent === undefined) return [];
   const advice =
-    "of KurrentDB's system streams, this store has only categories, types, results and those of enabled system projections";
+    "of KurrentDB's system streams, this store has only the streams of categories, event types, projection results and enabled system projections";
   return [`the source "${absent}" does not exist; ${advice}`];
 }
 

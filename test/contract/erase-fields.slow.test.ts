@@ -281,7 +281,7 @@ describe('an application', () => {
     expect((await handler.handle('invoice-1', null)).state).toBe('(erased)');
     expect(await namesIn(client, 'invoice-1')).toEqual([null, undefined, undefined, undefined]);
     const undeclared = client.typedBy(schemas).readStream('invoice-1').toArray();
-    await expect(undeclared).rejects.toThrow('declare in erasedAs what these read as: address.street, name');
+    await expect(undeclared).rejects.toThrow('values for them in the option erasedAs: address.street, name');
   });
 
   it('has a live read model that equals a rebuilt one', async () => {

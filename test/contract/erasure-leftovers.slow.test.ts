@@ -99,7 +99,7 @@ it('waits for earlier erasures if nothing matches, and does not call them its ow
     runInProcess(['erase', '--data', id, '--reason', 'r', '--yes', '--wait', '--address', address]);
   expect((await erase('id=1001')).stdout).toContain('\nthe selected content is gone');
   const { stdout, stderr } = await erase('id=1002');
-  expect(stdout).toMatch(/^erased: 0 events\nthis command has erased nothing; what earlier erasures/);
+  expect(stdout).toMatch(/^erased: 0 events\nthis command has erased nothing; the content that earlier erasures/);
   expect(stderr).toContain('leaves 1 event with the value in another case or spelling');
   const result = await client.eraseMatching(byId('1002'), { ...WHY, wait: true });
   expect([result.warnings[0], result.erasure?.done]).toEqual([NO_MATCH, true]);

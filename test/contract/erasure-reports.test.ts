@@ -67,7 +67,7 @@ describe('a selection of streams that the user may not read', () => {
   it('is described by the command', async () => {
     const { admin, run } = await withOfficer();
     const erased = await run('erase --stream-prefix acme- --reason r --yes');
-    expect(erased).toMatch(/^erased: 0 events in streams that you may not read, .*the disks follow/s);
+    expect(erased).toMatch(/^erased: 0 events in streams that you may not read, .*also removed from the disks/s);
     await admin.append('acme-open', [ANN]);
     expect(await run('erase --stream-prefix acme- --dry-run')).toContain(
       'acme-open\ndry run: would erase 1 event in 1 stream and in streams that you may not read, and',

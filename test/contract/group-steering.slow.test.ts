@@ -263,9 +263,9 @@ it('a parked link shows its target, which a selection does not test', async () =
   await settled();
   expect((await cli('parked', 'g')).stdout).toContain('$> 0@a');
   for (const verb of [['parked'], ['parked', '--summary'], ['replay'], ['discard', '--yes']]) {
-    expect((await cli(...verb, 'g', '--type', 'good')).stderr).toContain('not their targets');
+    expect((await cli(...verb, 'g', '--type', 'good')).stderr).toContain('not the events that they point to');
   }
-  expect((await cli('parked', 'g', '--reason', 'none')).stderr).not.toContain('not their targets');
+  expect((await cli('parked', 'g', '--reason', 'none')).stderr).not.toContain('not the events that they point to');
   expect(await parked()).toEqual(['links0']);
 });
 

@@ -106,7 +106,7 @@ it('lets a consumer group gain a type, with its progress and its parked events',
   await client.append('invoice-1', of('paid', 'voided', 'issued'));
   await expect.poll(() => seen, SOON).toEqual(['invoice-1 issued', 'invoice-1 paid', 'invoice-1 issued']);
   expect(await client.groups.get('g')).toMatchObject({ parked: 1 });
-  await expect(ensure('voided')).rejects.toThrow('can only gain types');
+  await expect(ensure('voided')).rejects.toThrow('except by adding event types');
   // A release that follows one that was rolled back lacks the type of that one.
   await ensure('issued', 'voided');
   await client.append('invoice-1', of('paid', 'voided'));

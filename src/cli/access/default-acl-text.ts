@@ -18,17 +18,17 @@ const STREAMS: Readonly<Record<string, string>> = {
 };
 
 const OF_SETTINGS = [
-  'whoever may read all streams of a consumer group may consume from it, unless its view is closed to them',
+  'a user who may read all streams of a consumer group may consume from it, unless the ACL of its view ($all, $ce- or $et-) excludes that user',
   'every user may read the views $ce- and $et- that have no ACL, but sees only streams that the user may read',
 ];
-const OF_VIEWS = "whoever a view's own ACL names may consume from all consumer groups of that view";
+const OF_VIEWS = 'a user who is named in the ACL of a view may consume from all consumer groups of that view';
 
 /** Returns a line for each list, which says who may do what. */
 export function describeDefaultAcl(lists: readonly DefaultAclList[]): string {
   const lines = lists.map(({ streams, access, names }) => `${whoIs(names)} may ${right(access, streams)}`);
   if (lists.some(({ streams }) => streams === USER_STREAMS)) lines.push(...OF_SETTINGS);
   if (lists.some(({ streams }) => isView(streams))) lines.push(OF_VIEWS);
-  return ["beside the grants, and unless a stream's own ACL decides:", ...lines].join('\n  ');
+  return ["in addition to the grants, and unless a stream's own ACL overrides it:", ...lines].join('\n  ');
 }
 
 function whoIs(names: readonly string[]): string {

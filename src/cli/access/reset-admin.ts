@@ -86,6 +86,6 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
   } catch (cause) {
     throw new CommandFailure(`cannot write ${file}: ${(cause as Error).message}`, EXIT.disk, { cause });
   }
-  const when = 'within seconds, or after its next start; in a cluster, only the leader does';
+  const when = 'within seconds, or after its next start; in a cluster, only the leader carries out the reset';
   await write(terminal.stdout, `the server of ${directory} will reset user ${name} ${when}\n`);
 }

@@ -142,10 +142,12 @@ function textOf({
     ...problems,
     ...(incomplete ? ['later files are missing: run "graveyar backup verify"'] : []),
   ].map(printable);
-  if (restorable === null) lines.push('its --key-file shows the restorable moments');
+  if (restorable === null) lines.push('pass the --key-file of this archive to see the restorable points in time');
   else if (restorable.length === 0)
     lines.push(
-      problems.length === 0 ? 'no moment is restorable yet' : 'no moment is offered: run "graveyar backup verify"',
+      problems.length === 0
+        ? 'no point in time is restorable yet'
+        : 'no point in time is listed as restorable, because of these problems: run "graveyar backup verify"',
     );
   else {
     const rows = restorable.map(({ from, to, fromTime, toTime }) => [fromTime, toTime, `${from} to ${to}`]);

@@ -47,7 +47,11 @@ async function prune(flags: PruneFlags, terminal: Terminal): Promise<void> {
   warn(terminal, report.warnings);
   const freed = `freed ${sizeText(report.freedBytes)} in ${counted(report.rewritten, 'file')}`;
   if (flags.json === true) await writeJson(terminal.stdout, report);
-  else await write(terminal.stdout, `${freed}; the moments of the last ${describeDuration(flags.keep)} are kept\n`);
+  else
+    await write(
+      terminal.stdout,
+      `${freed}; the restorable points in time of the last ${describeDuration(flags.keep)} are kept\n`,
+    );
 }
 
 /** Reports the sums, with the position of the lineage that has the newest event. */

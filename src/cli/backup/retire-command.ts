@@ -41,7 +41,11 @@ export function addRetireCommand(backup: Command, terminal: Terminal): void {
 async function retire(flags: RetireFlags, terminal: Terminal): Promise<void> {
   const { lineage, successor } = flags;
   const report = await withArchive({ ...flags, lineage: successor }, terminal, async (archive) => {
-    await confirm(`Erase for good in the archive of lineage ${lineage} all that ${successor} erases?`, flags, terminal);
+    await confirm(
+      `Permanently apply all erasures of lineage ${successor} to the archive of lineage ${lineage}?`,
+      flags,
+      terminal,
+    );
     return retireLineage(archive, lineage);
   });
   warn(terminal, report.warnings);

@@ -19,13 +19,13 @@ const PUBLIC = 0o644;
 
 /** Reads the authority of the directory. Throws a CommandFailure. */
 export function readAuthority(directory: string): Issued {
-  const what = `--add needs the authority in ${directory}`;
+  const what = `--add needs the certificate authority in ${directory}`;
   return { certificate: read(directory, TLS_FILES.authority, what), key: read(directory, AUTHORITY_KEY, what) };
 }
 
 /** Reads which authorities the directory trusts. Throws a CommandFailure. */
 export function readTrusted(directory: string): string {
-  return read(directory, TLS_FILES.authority, `--trust needs an authority in ${directory}`);
+  return read(directory, TLS_FILES.authority, `--trust needs a certificate authority in ${directory}`);
 }
 
 function read(directory: string, name: string, what: string): string {
@@ -44,7 +44,8 @@ function read(directory: string, name: string, what: string): string {
 export function refuseExisting(directory: string, names: readonly string[], isAdding: boolean): void {
   const authority = [TLS_FILES.authority, AUTHORITY_KEY].find((name) => existsSync(join(directory, name)));
   if (!isAdding && authority !== undefined) {
-    const remedy = 'use --add to issue more certificates of this authority, or another directory for a new one';
+    const remedy =
+      'use --add to issue more certificates of this certificate authority, or another directory to create a new authority';
     throw new CommandFailure(`${join(directory, authority)} exists already: ${remedy}`, EXIT.conflict);
   }
   const taken = names.find((name) => existsSync(join(directory, name)));

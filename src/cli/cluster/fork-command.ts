@@ -127,7 +127,9 @@ function checkPaths(paths: readonly string[], { into, dropSnapshot: drops }: For
 
 async function dropSnapshot(path: string, into: string, options: ForkOptions, terminal: Terminal): Promise<Fork> {
   const { forkBeforeSnapshot } = await import('../../tools/fork/fork-before-snapshot.ts');
-  warningsTo(terminal)(`${path} has only a part of a snapshot, so the fork gets the events before that part`);
+  warningsTo(terminal)(
+    `${path} has only a part of a snapshot, so the fork gets only the events that the member had before that snapshot`,
+  );
   const { CopyRefused } = await import('../../tools/copy/ports.ts');
   const progress = new CommandProgress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events copied' });
   const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);

@@ -93,8 +93,8 @@ function webhookLines({ webhook }: ConsumerGroup): string[][] {
     ['webhook', `${url} --batch ${batchMax} --requests ${requestsMax} --refusals ${refusals.join(',') || '""'}`],
     ['owner', webhook.owner],
     ['headers', webhook.headerNames.join(', ')],
-    ['trusts', webhook.hasAuthority ? 'only its own authorities' : ''],
-    ['old secret', overlapMillis > 0 ? `also signs for ${age(overlapMillis)}` : ''],
+    ['trusts', webhook.hasAuthority ? 'only the certificate authorities that are set for this webhook' : ''],
+    ['old secret', overlapMillis > 0 ? `also signs requests for another ${age(overlapMillis)}` : ''],
   ].filter(([, value]) => value !== '');
 }
 

@@ -39,7 +39,7 @@ interface ShowFlags extends ServerFlags {
 }
 
 const UNUSED_TAG_PREFIX = '--tag-prefix has no effect without --strategy by-tag';
-const ONE_FOR_EACH = 'create a consumer group for each';
+const ONE_FOR_EACH = 'create a consumer group for each of them';
 
 const HELP = `
 Examples:
@@ -138,7 +138,7 @@ async function createGroup(
     await client.groups.create(name, { ...newGroup(flags, filter), webhook }, options);
   } catch (error) {
     if (!(error instanceof PermissionDeniedError) || (flags.streamPrefix ?? []).length < 2) throw error;
-    const message = `${error.message}; several prefixes need the rights on *, so ${ONE_FOR_EACH}`;
+    const message = `${error.message}; a consumer group with several prefixes needs the rights on all streams (*), so ${ONE_FOR_EACH}`;
     throw new CommandFailure(message, EXIT.denied, { cause: error });
   }
 }

@@ -35,7 +35,7 @@ interface SelectionFlags extends ServerFlags, ParkedFilter {
 const ROWS_PER_TABLE = 100;
 const NEEDS_SELECTION = 'pass either --all, or a selection: --id, --before, --stream, --type or --reason';
 const NOTHING_REPLAYED =
-  'note: a held event stays parked until you also select the failed event before it; see "graveyar groups parked"\n';
+  'note: an event that is held behind a failed event stays parked until you also select that failed event; see "graveyar groups parked"\n';
 
 export function addParkedCommands(groups: Command, terminal: Terminal): void {
   addParkedFlags(groups.command('parked').description('list the parked events of a consumer group').argument('<name>'))
@@ -157,8 +157,11 @@ async function summary(name: string, flags: ListFlags, terminal: Terminal): Prom
 async function noteLinks(client: GraveyarClient, name: string, flags: ParkedFilter, terminal: Terminal): Promise<void> {
   if ((flags.stream ?? flags.type) === undefined) return;
   if ((await client.groups.parkedSummary(name, { type: LINK_TYPE, signal: terminal.interrupted })).length === 0) return;
-  const advice = 'find those with "graveyar groups parked", and select by --id';
-  await write(terminal.stderr, `note: --stream and --type test the parked links, and not their targets; ${advice}\n`);
+  const advice = 'find the links with "graveyar groups parked", and select by --id';
+  await write(
+    terminal.stderr,
+    `note: --stream and --type match the parked links themselves, not the events that they point to; ${advice}\n`,
+  );
 }
 
 function noneFound(filter: ParkedFilter): string {

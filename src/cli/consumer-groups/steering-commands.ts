@@ -29,7 +29,7 @@ const SWITCHES = [
 ] as const;
 
 const OTHER_NUMBERS =
-  '--after takes a position of `graveyar read`, not of a KurrentDB client: subtract 1 from that, or use --to-time after a move, restore, copy or fork';
+  '--after takes a position of `graveyar read`, not of a KurrentDB client: subtract 1 from a position that a KurrentDB client shows; if the store was since moved, restored, copied or forked, use --to-time instead';
 
 export function addSteeringCommands(groups: Command, terminal: Terminal): void {
   addServerFlags(groups.command('seek').description('repeat or skip events of a consumer group').argument('<name>'))

@@ -188,7 +188,7 @@ export function noMatchText({ data = [], metadata = [], where = [], whereMetadat
 export function warnOfOldMeaning(path: string, flags: SearchFlags, terminal: Terminal): void {
   if (whereOf(flags)?.some(({ op }) => op === '!=') !== true) return;
   warningsTo(terminal)(
-    `${path} may be from 0.5.0, whose != passed over objects and some lists; to correct its earlier part, begin a new export`,
+    `${path} may be from release 0.5.0, in which the operator != did not match objects and some lists, so the part that is already exported may lack events; to correct that, begin a new export`,
   );
 }
 
@@ -211,7 +211,7 @@ export function matchOf(flag: string, text: string): MetadataMatch {
   const equals = text.indexOf('=');
   if (equals < 1)
     throw new CommandFailure(
-      `${flag}: "${text}" is not like customer.id=7; to compare, search with --where`,
+      `${flag}: "${text}" is not like customer.id=7; for other comparisons than =, search with --where`,
       EXIT.usage,
     );
   return { key: text.slice(0, equals).split(/, */u), value: text.slice(equals + 1) };

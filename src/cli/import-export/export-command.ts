@@ -60,7 +60,7 @@ const NO_SYSTEM_EVENTS =
   '--system has no effect on export, because system events cannot be imported; use `graveyar read --all --system --json`';
 
 const OTHER_FILTERS =
-  '--resume: the file was begun with other filters; pass those again, or export into a new file; it was not changed';
+  '--resume: the file was begun with other filters; pass those again, or export into a new file; the file was not changed';
 
 const HELP = `
 Writes one JSON object per line, in the format of \`graveyar import\` and in the order of positions. --resume continues an
@@ -132,13 +132,13 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
   notes.say(
     'an export has no users, roles, tokens, indexes, consumer groups and audit records; `graveyar copy` keeps them',
   );
-  if (flags.resume === true) notes.say('with --resume, notes name only the streams of the part that was exported now');
+  if (flags.resume === true) notes.say('with --resume, these notes name only the streams that this run has exported');
   if (/\.gz$/i.test(file)) notes.say('the file is not compressed; for that, use `graveyar export - | gzip`');
   if (/\.parquet$/i.test(file)) notes.say('the file has lines of JSON; for Parquet, use --format parquet');
   if (filter !== null)
     notes.say('with a filter, the file has the ACLs of streams, but no other metadata and no tombstones');
   if ((flags.from ?? 0) > 0)
-    notes.say('with --from, the file lacks earlier metadata except ACLs, and removals of earlier events');
+    notes.say('with --from, the file lacks earlier metadata except ACLs, and it omits removals of earlier events');
   let isContinued = false;
   try {
     const count = await withClient(flags, terminal, async (client) => {
@@ -354,7 +354,10 @@ function lastExported({ line, torn }: LastLine): ExportedLine {
   const exported = line === null ? null : exportedLine(line);
   if (exported !== null && (torn.startsWith(LINE_START) || LINE_START.startsWith(torn))) return exported;
   const what = line === null ? 'it has no complete line' : 'its last line was not written by export';
-  throw new CommandFailure(`--resume: the file is not an interrupted export: ${what}; it was not changed`, EXIT.usage);
+  throw new CommandFailure(
+    `--resume: the file is not an interrupted export: ${what}; the file was not changed`,
+    EXIT.usage,
+  );
 }
 
 /** Returns null for a line that export did not write. */

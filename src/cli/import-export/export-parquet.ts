@@ -33,7 +33,8 @@ export interface ParquetFlags extends ServerFlags, SearchFlags {
   readonly keyFile?: string;
 }
 
-const PARTIAL_NOTE = 'note: the folder has only what the user may read; new rights do not add earlier events';
+const PARTIAL_NOTE =
+  'note: the folder has only what the user may read; if the user gains rights, later exports do not add the earlier events';
 
 /** Creates or updates the export in the folder `path`. */
 export async function exportParquet(
@@ -55,7 +56,9 @@ export async function exportParquet(
       if (folder.manifest.seesObjects !== true) warnOfOldMeaning(path, flags, terminal);
       const hadMatches = folder.manifest.files.length > 0;
       for (const foreign of await folder.foreignFiles()) {
-        warningsTo(terminal)(`${foreign} is not part of the export: queries may read it, and erasures do not reach it`);
+        warningsTo(terminal)(
+          `${foreign} is not part of the export: queries over the folder may read this file, and erasures are not applied to it`,
+        );
       }
       const progress = new CommandProgress({ clock, stream: stderr, unit: 'events' });
       const lines: string[] = [];
@@ -121,12 +124,14 @@ async function conflictOf(found: ExportManifest, source: ExportSource, selection
     return `it was exported ${isPartial ? 'without' : 'with'} the action "backup" on *; use the same rights, or`;
   }
   if (source.end < end) {
-    return `it reaches position ${end}, but the source ends at ${source.end}. If the source is an archive, wait for the next backup. If the store was set back,`;
+    return `it reaches position ${end}, but the source ends at ${source.end}. If the source is an archive, wait for the next backup. If the store was rolled back to older data,`;
   }
   const now = newest && (await source.newestBelow(newest.position + 1));
   if (newest === null || now === null) return null;
   // The event may have been removed since, but no event before it can be younger.
   const fits =
     now.position === newest.position ? now.createdAt === newest.createdAt : now.createdAt <= newest.createdAt;
-  return fits ? null : `the store was set back, and has another event at position ${now.position};`;
+  return fits
+    ? null
+    : `the store was rolled back to older data, and has a different event at position ${now.position};`;
 }

@@ -43,7 +43,7 @@ export class HeldInput {
 }
 
 function unwritable(cause: unknown): never {
-  const problem = `cannot keep the input in ${tmpdir()}, to find its ACLs first: ${errorMessage(cause)}`;
+  const problem = `cannot buffer the input in ${tmpdir()}, which the import does to apply ACLs before events: ${errorMessage(cause)}`;
   const advice = 'set TMPDIR to a directory with enough space, import a file, or see --unbuffered';
   throw new CommandFailure(`${problem}; ${advice}`, EXIT.disk, { cause });
 }

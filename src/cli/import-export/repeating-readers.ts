@@ -106,7 +106,7 @@ export class RepeatingReaders {
         for (const reader of this.#readers) if (reader !== author && reader.takes(event)) followers.add(reader);
       }
       for (const follower of followers) {
-        const warning = `projection ${JSON.stringify(author.name)} writes its output again, with new ids, so this ${follower.kind} cannot recognize it`;
+        const warning = `projection ${JSON.stringify(author.name)} writes its output again, with new ids, so this ${follower.kind} cannot recognize the output as a duplicate`;
         this.#warnings.add(warning, follower.name);
         repeating.getOrInsert(follower, first);
       }
@@ -130,7 +130,7 @@ export class RepeatingReaders {
       if (events === 0) continue;
       lines.push(`${kind} ${JSON.stringify(name)} gets ${counted(events, 'event')} again${await this.#advice(reader)}`);
       if (reader.hasOutput === true)
-        lines.push(`the readers of the output of ${JSON.stringify(name)} get that again too, with new ids`);
+        lines.push(`the readers of the output of ${JSON.stringify(name)} also get that output again, with new ids`);
     }
     return lines;
   }
@@ -144,7 +144,7 @@ export class RepeatingReaders {
     const command = (verb: string): string =>
       `graveyar ${group === undefined ? 'projections' : 'groups'} ${verb} ${shellQuoted(name)}`;
     if (last === undefined) return isStopped ? ' when it is started' : `; to stop it: ${command('stop')}`;
-    if (group === undefined) return `; if that counts them twice, see: ${command('reset')} --help`;
+    if (group === undefined) return `; if the projection counts these events twice, see: ${command('reset')} --help`;
     if (!isStopped) return '';
     const place = 'stream' in group.source ? 'revision' : 'position';
     const after = last[place];
@@ -154,7 +154,7 @@ export class RepeatingReaders {
     const seek =
       wasIdle && hasPassed ? await this.#client.groups.seek(name, { after, dryRun: true }).catch(unlessHidden) : null;
     if (seek?.skippedMax !== stored) return ' when it is started; do not seek, because that may skip other events';
-    return `; if it had handled them before their removal, this skips only them: ${command('seek')} --after ${after}`;
+    return `; if it had already handled these events before their removal, this command skips exactly these events: ${command('seek')} --after ${after}`;
   }
 }
 
@@ -162,11 +162,16 @@ export class RepeatingReaders {
 function harmTo(definition: ScriptDefinition, stream: FileStream): string | null {
   const { partitioning, keepsDeleted, handlesDeleted, sharedPartition } = definition;
   if (partitioning !== 'stream' || sharedPartition !== null || (keepsDeleted && !handlesDeleted)) {
-    const reset = lacksOlder(stream) ? 'a reset loses what older, removed events have added' : 'a reset mends that';
-    return `may count events twice in its states, and ${reset}; the events are those of`;
+    const reset = lacksOlder(stream)
+      ? 'a reset loses what older events, which stay removed, have added to the states'
+      : 'a reset of the projection corrects that';
+    return `may count events twice in its states, and ${reset}; affected streams`;
   }
-  if (handlesDeleted) return 'folds the copies into what its $deleted handler leaves of the states';
-  return lacksOlder(stream) ? 'loses for good what older, removed events have added to the states' : null;
+  if (handlesDeleted)
+    return 'applies the re-imported events to the states that its $deleted handler leaves behind; affected streams';
+  return lacksOlder(stream)
+    ? 'permanently loses what older events, which stay removed, have added to its states; affected streams'
+    : null;
 }
 
 function unlessHidden(error: unknown): null {

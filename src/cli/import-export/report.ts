@@ -20,7 +20,7 @@ export function linesForPerson(result: StoreImportResult, { takeOver = false }: 
   if (!takeOver && users + subscriptions + projections.length > 0) {
     const objects = `${counted(users, 'user')}, ${counted(subscriptions, 'persistent subscription')}`;
     const states = `the states of ${counted(projections.length, 'projection')}`;
-    lines.push(`${objects}, ${states} and the default ACL stay behind; --take-over brings them`);
+    lines.push(`${objects}, ${states} and the default ACL are not imported; pass --take-over to import them`);
   }
   if (leftOut.length > 0) {
     const names = leftOut.slice(0, NAMES_MAX).join(', ') + (leftOut.length > NAMES_MAX ? '; --json lists all' : '');

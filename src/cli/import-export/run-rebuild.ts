@@ -26,7 +26,8 @@ type Flags = FileImportFlags & { readonly json?: boolean };
 const UNFINISHED = 'streams may be empty or incomplete until you run the same command again; keep their writers paused';
 const OTHER_READERS =
   'these events also arrive again at subscriptions, read models, and any consumer groups or projections that you have no right to list; rebuild a read model that counts them twice';
-const FORK_ERASURES = 'note: the extract has listed the erasures that the earlier lineage made after the fork';
+const FORK_ERASURES =
+  'note: "graveyar backup extract" has listed the erasures that were made in the earlier lineage after the fork';
 const NAMES_SHOWN = 10;
 
 /** Rejects with a conflict after it has named the streams that it cannot rebuild. */
@@ -118,7 +119,8 @@ async function report(
   const streams = { rebuilt: 0, whole: 0, failed: 0 };
   for (const { stream, events, plan, problem, hasHoles } of file.streams.values()) {
     const line = (predicate: string): string => `${printable(`stream ${JSON.stringify(stream)} ${predicate}`)}\n`;
-    if (hasHoles === true) await write(stderr, `warning: ${line('stays without the events that the archive lacks')}`);
+    if (hasHoles === true)
+      await write(stderr, `warning: ${line('remains incomplete, because some of its events are not in the archive')}`);
     if (problem !== undefined) {
       streams.failed += 1;
       await write(stderr, line(problem));
@@ -133,7 +135,7 @@ async function report(
     dryRun
       ? `dry run: would rebuild ${count} with ${events}; nothing was written`
       : `rebuilt ${count}, and appended ${events}`,
-    ...(streams.whole > 0 ? [`${counted(streams.whole, 'stream is', 'streams are')} whole already`] : []),
+    ...(streams.whole > 0 ? [`${counted(streams.whole, 'stream is', 'streams are')} already complete`] : []),
     ...outcome.readers.map((line) => printable(line)),
     ...(outcome.events > 0 ? [OTHER_READERS] : []),
   ];

@@ -21,7 +21,7 @@ const WORDS = {
   repeated: ['event', 'repeated in the file'],
   erased: ['event', 'erased, and not compared'],
   expired: ['event', 'expired, and not compared'],
-  relinked: ['link', 'with another revision of the target, which was not compared'],
+  relinked: ['link', 'pointing to a different revision than in the file; the target was not compared'],
   missing: ['event', 'missing'],
   changed: ['line', 'changed'],
   outOfOrder: ['event', 'out of order'],

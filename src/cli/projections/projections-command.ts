@@ -241,7 +241,7 @@ async function erasing(invocation: Invocation, verb: string, what: string, begin
   const { projections, name, flags, terminal, call } = invocation;
   if ((await projections.get(name, call)).imported) {
     warningsTo(terminal)(
-      `this drops the imported states of "${name}"; the events of this store may lead to other states`,
+      `this drops the imported states of "${name}"; computing them again from the events of this store may give different states`,
     );
   }
   await confirm(`${verb} server projection "${name}", and erase its ${what} for good?`, flags, terminal);
@@ -252,7 +252,7 @@ async function erasing(invocation: Invocation, verb: string, what: string, begin
     for (;;) {
       const found = (await projections.list(call)).find((one) => one.name === name);
       if (found?.status !== 'resetting' && found?.status !== 'deleting') return;
-      line = found.error ?? `erasing the ${what}; this goes on if you stop waiting`;
+      line = found.error ?? `erasing the ${what}; the server continues even if you stop waiting`;
       await delay(terminal.clock, POLL_MILLIS, terminal.interrupted);
     }
   } finally {

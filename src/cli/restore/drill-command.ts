@@ -92,7 +92,10 @@ async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
       );
       if (live !== null && !isSameStore(live.identity, archive.manifest)) {
         const lineages = `the archive is of lineage ${archive.manifest.lineage}, but the server has ${live.identity.lineage}`;
-        throw new CommandFailure(`${lineages}: name its store with --address, or use --offline`, EXIT.conflict);
+        throw new CommandFailure(
+          `${lineages}: pass the address of the archived store as --address, or use --offline`,
+          EXIT.conflict,
+        );
       }
       const moment = momentOf('--to-time', flags.toTime, flags.toPosition, terminal.clock, archive);
       return tryRestore(archive, { moment, path: scratch.path, live }, terminal);
@@ -122,7 +125,8 @@ async function tryRestore(
   const problems = [...warnings, ...checked.problems.map(({ kind, message }) => `${kind}: ${message}`)];
   if (live === null) return { position, time, restoreSeconds, live, problems };
   const { compared, difference } = await compareWith(live, path, position, terminal);
-  if (difference !== null) problems.push(`the store has another record at position ${difference}, or none`);
+  if (difference !== null)
+    problems.push(`the running store has a different record at position ${difference} than the archive, or no record`);
   return { position, time, restoreSeconds, live: { compared, later: Math.max(0, live.end - position) }, problems };
 }
 

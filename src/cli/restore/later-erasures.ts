@@ -13,11 +13,11 @@ import { formatEventTime } from '../../lib/text/event-time.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 
 const DANGER =
-  'an erasure by tag or value searches no backup but the continuous archive, so a forgotten person may return';
+  'an erasure by tag or value searches only the continuous archive and no other backup, so the import may bring back personal data that was meant to be erased';
 const NO_RECORD = 'an erasure that matched nothing leaves no record';
 
 /** Returns the warning for a user who cannot list the erasures. */
-export const UNLISTED_ERASURES = `warning: ${DANGER}; repeat the erasures that the extract has listed; ${NO_RECORD}`;
+export const UNLISTED_ERASURES = `warning: ${DANGER}; repeat the erasures that "graveyar backup extract" has listed; ${NO_RECORD}`;
 
 /** Yields the lines of the warning, with one line for the neighbouring records of a request. */
 export async function* erasureWarning(events: AsyncIterable<RecordedEvent>): AsyncGenerator<string> {

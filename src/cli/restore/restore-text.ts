@@ -18,9 +18,10 @@ const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details:
   'user-removed': (name) => `user ${name} stays removed`,
   'user-disabled': (name) => `user ${name} stays disabled`,
   'password-changed': (name) => `user ${name} keeps the later password`,
-  'roles-taken': (name, roles) => `user ${name} stays without: ${roles}`,
+  'roles-taken': (name, roles) => `user ${name} does not get back the roles that were revoked later: ${roles}`,
   'role-removed': (name) => `role ${name} stays removed`,
-  'grants-taken': (name, grants) => `role ${name} stays without all or part of: ${grants}`,
+  'grants-taken': (name, grants) =>
+    `role ${name} does not get back the grants that were later revoked in whole or in part: ${grants}`,
   'default-acl-restricted': (name, lists) =>
     `the default ACL of ${name} stays ${lists === '' ? 'removed' : `restricted: ${lists}`}`,
   'acl-restricted': (name, lists) => `stream ${name} stays restricted by its ACL: ${lists}`,
@@ -28,7 +29,7 @@ const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details:
 
 const REMEMBERED = 'The store needs authentication, as the archived one did.';
 const NOT_RECORDED =
-  'The archive does not record that the store needs authentication, as no archive of 0.8.0 or earlier does. Start the store with --authentication if it had that setting. Otherwise, every client has full access.';
+  'The archive does not record that the store needs authentication. Archives of release 0.8.0 or earlier never record this. Start the store with --authentication if it had that setting. Otherwise, every client has full access.';
 
 /** Returns the whole report as text, with newlines. */
 export function restoreText(report: RestoreReport, into: StoreLocation, member: Member): string {
@@ -45,7 +46,7 @@ export function restoreText(report: RestoreReport, into: StoreLocation, member: 
     '',
     'Next (settings and certificates are not in the archive):',
     ...nextSteps(report, into, member),
-    '  Start subscribers before applications append: one that has saved only a revision or position could skip events.',
+    '  Start subscribers before applications append: a subscriber that has saved only a revision or position could skip events.',
     '  Nothing archives the new store until you give every server --archive-to, and --archive-key-file to encrypt.',
   ];
   return `${lines.map((line) => printable(line)).join('\n')}\n`;

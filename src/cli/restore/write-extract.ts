@@ -38,9 +38,9 @@ interface Options extends ExtractOptions {
 
 const WRITE_LENGTH = 256 * 1024;
 const UNERASED =
-  'has copies from an earlier undo whose originals are erased; readable copies keep their content, and removed ones keep it only with a point in time after that undo';
+  'has copies of events from an earlier "import --rebuild" whose originals are erased; copies that are still readable keep their content, and removed copies get their content back only if --removed-since is later than that import';
 const EARLIER_MOMENT =
-  'note: the archive may lack the limits of that moment, so choose the earlier one below; that also undoes the intended removals and limits since then';
+  'note: the archive may not contain the retention settings that applied at that time, so choose the earlier point in time that is named below; that also undoes the intended removals and retention changes since then';
 const NO_DOCUMENT = new Uint8Array(0);
 
 /** Rejects if it finds no stream, or if a named stream did not exist at the moment of `--at`. */
@@ -101,12 +101,15 @@ class Output {
       if (text.length >= WRITE_LENGTH) await flush();
     }
     if (this.#archive.end < this.#archive.reach) {
-      this.#tell(`warning: the archive lacks the file with position ${end}: repeat the erasures and ACLs in it`);
+      this.#tell(
+        `warning: the archive lacks the file with position ${end}, so the erasures and ACL changes in that file are not applied; repeat them after the import`,
+      );
     }
     const ends = `the archive ends at ${formatEventTime(currentAt(this.#archive))}`;
     if (undo !== undefined) this.#nameAncestors();
     if (counts.streams === 0) {
-      const what = undo === undefined ? 'existed at that moment' : `has lost archived events since then; ${ends}`;
+      const what =
+        undo === undefined ? 'existed at that point in time' : `has lost archived events since then; ${ends}`;
       throw new CommandFailure(`no selected stream ${what}`, EXIT.notFound);
     }
     for await (const events of this.#extract.events()) {
@@ -157,15 +160,20 @@ class Output {
       this.#about(
         'warning',
         stream,
-        `has lost ${counted(lacking, 'event or copy', 'events or copies')} that the archive lacks`,
+        `has lost ${counted(lacking, 'event or copy', 'events or copies')} that the archive does not contain`,
       );
-    if (erasedBelow > past.retention.forgottenBelow) this.#about('note', stream, 'was erased, which is not undone');
+    if (erasedBelow > past.retention.forgottenBelow)
+      this.#about('note', stream, 'was erased, and an erasure cannot be undone');
     if (isLost && unerased > 0) this.#about('warning', stream, UNERASED);
     if (isLost) return true;
     if (hasLowerLimit(now.retention, past.retention)) {
-      this.#about('warning', stream, 'is left out, and keeps its lower limit; "graveyar stream set" changes that');
+      this.#about(
+        'warning',
+        stream,
+        'is left out of the extract, and keeps its retention limit, which is now lower than at that time; "graveyar stream set" changes the limit',
+      );
     } else if (this.#names.has(streamId)) {
-      this.#about('note', stream, now.lastRevision < 0 ? 'is not in the archive' : 'has nothing to put back');
+      this.#about('note', stream, now.lastRevision < 0 ? 'is not in the archive' : 'has no lost events to put back');
     }
     return false;
   }
@@ -180,7 +188,7 @@ class Output {
     if (stream !== streamId) {
       this.#about('note', found, 'keeps these events in the archive too: to erase them later, erase both streams');
     } else if (now.retention.state === 'tombstoned') {
-      this.#about('note', found, 'is tombstoned now, and takes no events: extract it with --as');
+      this.#about('note', found, 'is tombstoned now, and accepts no events: extract it under a new name with --as');
     }
     if (loss === undefined || stream !== streamId) {
       const streamMetadata = await this.#restricted(found, document);
@@ -218,7 +226,11 @@ class Output {
     const lists = `ACL: ${changedLists(old, acl).join(', ')}`;
     const { oldAcls, undo } = this.#options;
     if (oldAcls)
-      this.#about('warning', stream, `is reopened by an import with --allow-wider-acls, which drops its ${lists}`);
+      this.#about(
+        'warning',
+        stream,
+        `gets its old, wider access back if you import with --allow-wider-acls, which drops the later restrictions of its ${lists}`,
+      );
     else this.#about('note', stream, `stays restricted by its ${lists}${undo === undefined ? '; see --old-acls' : ''}`);
     return portableMetadata(oldAcls ? document : withAcl(document, acl));
   }

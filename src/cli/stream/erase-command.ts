@@ -36,7 +36,7 @@ export const REASON_HELP =
 const CLAIMS = {
   whole: 'the content is gone',
   limited: 'the selected content is gone',
-  earlier: 'this command has erased nothing; what earlier erasures have selected has been removed',
+  earlier: 'this command has erased nothing; the content that earlier erasures selected has been removed',
 };
 
 export interface WaitFlags {
@@ -149,14 +149,17 @@ export async function followErasure(
   scope: keyof typeof CLAIMS = 'whole',
 ): Promise<void> {
   if (flags.wait === true) return wait(client, position, flags, terminal, CLAIMS[scope]);
-  const subject = scope === 'earlier' ? 'to wait for earlier erasures' : 'the disks follow';
+  const subject =
+    scope === 'earlier' ? 'to wait for earlier erasures' : 'to wait until the content is also removed from the disks';
   terminal.stderr.write(`${subject}: graveyar stream erasure ${position} --wait\n`);
 }
 
 async function show(position: number, flags: ServerFlags & WaitFlags, terminal: Terminal): Promise<void> {
   await withClient(flags, terminal, async (client) => {
     if (flags.wait === true) {
-      terminal.stderr.write(`note: this covers what the erasures up to position ${position} have selected\n`);
+      terminal.stderr.write(
+        `note: this command waits only for the content that the erasures up to position ${position} have selected\n`,
+      );
       return wait(client, position, flags, terminal);
     }
     const progress = await client.cluster.erasure(position, { signal: terminal.interrupted });

@@ -73,7 +73,7 @@ function openState(directory: string, addresses: string): [StateFile, RunState |
     if (saved === null || saved.addresses === addresses) return [file, saved];
     // Another store would seem to have lost all events.
     throw new CommandFailure(
-      `--state: ${directory} has an open run against ${saved.addresses}; give that address, or another directory`,
+      `--state: ${directory} has an unfinished run against ${saved.addresses}; give that address, or another directory`,
       EXIT.usage,
     );
   } catch (cause) {
@@ -111,6 +111,6 @@ async function runOnce(runs: SavedRuns, { duration, json }: VerifyFlags, termina
   await runs.end(report);
   if (report.verdict === 'passed') return;
   const isViolated = report.verdict === 'violated';
-  const next = isViolated ? `its streams ${report.streamPrefix}* stay` : 'the same command continues it';
+  const next = isViolated ? `its streams ${report.streamPrefix}* are kept` : 'the same command continues it';
   throw new CommandFailure(`the run is ${report.verdict}; ${next}`, isViolated ? EXIT.violated : EXIT.undecided);
 }

@@ -55,7 +55,7 @@ export async function copyStore(
     const resumedAt = forked ?? target.state.appliedEnd;
     if (forked !== null && forked < end) {
       throw new CopyRefused(
-        `the target ends for good after ${forked} events, but the source has ${end}: copy into a new one`,
+        `the target was finalized after ${forked} events and cannot take more, but the source has ${end}: copy into a new directory or keyspace`,
       );
     }
     if (resumedAt > end) {
@@ -98,7 +98,7 @@ async function checkSource(source: CopySource, { partial, events }: CopyOptions)
   if (partial) return;
   if (source.mayLag && events === null) {
     throw new CopyRefused(
-      'the source is one of several members, and the others may have later events: stop all clients, and pass the number of events in "graveyar cluster status" of the leader as --events',
+      'the source is one of several members, and the others may have later events: stop all clients, and set --events to the number of events that "graveyar cluster status" shows for the leader',
     );
   }
   await source.assertStopped();

@@ -123,7 +123,7 @@ async function refuseServers(control: ControlTable, ask: Ask): Promise<void> {
   if (running.length === 0) return;
   const names = printable(running.map(({ name, endpoint }) => `${name} at ${endpoint}`).join(', '));
   throw new CopyRefused(
-    `servers of an earlier store still use the keyspace (${names}): stop them, and run the command again; a killed server counts for 30 s`,
+    `servers of an earlier store still use the keyspace (${names}): stop them, and run the command again; a killed server counts as running for 30 s`,
   );
 }
 

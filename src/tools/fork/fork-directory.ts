@@ -125,7 +125,7 @@ export async function refuseOldData(path: string): Promise<void> {
   const old = discardedPath(path);
   if (!(await nodeFileSystem.exists(`${old}/${IDENTITY_FILE}`))) return;
   const advice = `move ${old} elsewhere, and compare both directories with --inspect`;
-  const message = `${path} has not caught up since it was healed, so its old data may have more events: ${advice}`;
+  const message = `${path} has not caught up since its member set its old data aside to rejoin the cluster, so the old data may have more events: ${advice}`;
   throw new StoreError('IDENTITY_CONFLICT', message, { path, advice });
 }
 

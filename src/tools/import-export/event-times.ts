@@ -115,7 +115,7 @@ export function describeChanges({ retimed, timeChanges }: TimeChanges, isDryRun:
     const [unit, seconds] = Object.entries(UNITS).find(([, length]) => secondsMax >= 2 * length) ?? [];
     const amount = seconds === undefined ? `${secondsMax} s` : counted(Math.ceil(secondsMax / seconds), unit ?? '');
     const why = isFuture ? "is in the future by this machine's clock" : 'is followed by older events';
-    return `  ${cause} (${time}) ${why}, and moves ${counted(events, 'time')} by up to ${amount}`;
+    return `  ${cause} (${time}) ${why}, which shifts the time of ${counted(events, 'event')} by up to ${amount}`;
   });
   const verb = isDryRun ? 'would change' : 'changed';
   return [`${counted(retimed, 'time')} ${verb}, because event times never go back; the largest changes:`, ...causes];

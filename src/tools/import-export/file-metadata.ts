@@ -151,8 +151,8 @@ export class FileMetadata {
     if (typeof (await this.#probe(stream, id)) === 'number') return null;
     const names = wanted.acl?.[list];
     const change = names === undefined ? 'remove that list' : `replace that list with ${JSON.stringify(names)}`;
-    const problem = `the ACL of stream "${stream}" has ${list} ${JSON.stringify(before?.[list])} here`;
-    const advice = 'put the present ACL into the line of its metadata, or pass --allow-wider-acls';
+    const problem = `the ACL of stream "${stream}" has the list "${list}" set to ${JSON.stringify(before?.[list])} in this store`;
+    const advice = "put the current ACL into the stream's metadata line in the file, or pass --allow-wider-acls";
     throw new CommandFailure(`${problem}, and the file would ${change}; ${advice}`, EXIT.conflict);
   }
 
@@ -171,7 +171,7 @@ export class FileMetadata {
       const isKnown = read !== undefined && (revision === 0 || wanted.replacedAt > 0);
       if (isKnown && (await this.#probe(stream, earlyId(wanted.id, revision === 0 ? null : revision - 1))) === revision)
         return { present: { acl: { read } }, revision };
-      const message = `${cause.message}; the import must read the stream's metadata, so that it lifts no ACL`;
+      const message = `${cause.message}; the import must read the stream's metadata, to make sure that it does not remove an existing ACL`;
       throw new CommandFailure(message, EXIT.denied, { cause });
     }
   }
@@ -191,9 +191,10 @@ export class FileMetadata {
     const found = await read.toArray().catch((error: unknown) => error);
     if (found instanceof StreamTombstonedError) return true;
     if (Array.isArray(found) || hasEvents) {
-      const advice = 'to close it, use `graveyar stream delete --tombstone`; to keep it, delete the line';
+      const advice =
+        'to delete the stream permanently, use `graveyar stream delete --tombstone`; to keep it, delete the line from the file';
       throw new CommandFailure(
-        `stream "${stream}" is tombstoned in the file, but exists here; ${advice}`,
+        `stream "${stream}" is tombstoned in the file, but exists in this store; ${advice}`,
         EXIT.conflict,
       );
     }

@@ -83,7 +83,8 @@ const TIMES_IGNORED =
 const EMPTY_IGNORED = 'the empty streams in the file are ignored; see --keep-revisions';
 const NOT_COMPARED =
   'not compared with the file, because of erasures, removals, a missing right to read, or another writer at the same time; --verify compares again';
-const NOT_ERASED = 'some events are erased in the file, but not in this store, until you erase them here too';
+const NOT_ERASED =
+  'some events are erased in the file, but not in this store; they keep their content until you erase them in this store too';
 const OTHER_EVENT = 'give a new event its own id; for a corrected event, delete the line, or start with a new store';
 const FORGOTTEN =
   'its stream has forgotten the ids of removed events, so the import could repeat them; if the events are new, run `graveyar stream set --no-forget-removed-ids` on the stream first';
@@ -418,7 +419,11 @@ class Import {
     const changes = events === 0 ? [] : describeChanges(this.#order.times.changes, false);
     const limitsMore = ({ acl }: MetadataLine['metadata']): boolean => hasLists({ ...acl, read: undefined });
     const isOpen = events > 0 && this.#metadata.values().some(({ line }) => limitsMore(line.metadata));
-    const open = isOpen ? ['the ACLs of the imported streams may limit only reading until the import is complete'] : [];
+    const open = isOpen
+      ? [
+          'until the import is complete, the ACLs of the imported streams may restrict only reads, and not yet other actions',
+        ]
+      : [];
     return new CommandFailure([message, stored, ...open, ...changes].join('\n'), exitCode, { cause: error });
   }
 }

@@ -70,7 +70,7 @@ interface Part {
 export class StoreReplaced extends CommandFailure {
   constructor() {
     super(
-      'the store was restored or replaced during the import, and now has later events without earlier ones; import into a new store',
+      'the store was restored or replaced during the import, and now has later events of the import while earlier ones are missing; import into a new store',
       EXIT.conflict,
     );
   }

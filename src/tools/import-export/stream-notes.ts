@@ -12,12 +12,13 @@ const NAMED_MAX = 5;
 const NOTES = {
   renumbered:
     'streams with removed events begin at revision 0 after an import, and do not exist while they are empty, unless export and import use --keep-revisions',
-  aging: 'the maximum age of events counts from the import, unless it uses --keep-times',
+  aging: 'the maximum age of events counts from the time of the import, unless the import uses --keep-times',
   changed: 'streams changed during the export, and the file may lack the change; export again, or use --resume',
   hidden: 'the file misses the erasures and deletions of streams that this user may no longer read',
-  reserved: 'streams of release 5c81a1b have names that are now reserved; rename them in the file before an import',
+  reserved:
+    'streams that were created by release 5c81a1b have names that are now reserved; rename them in the file before an import',
   closed:
-    'an import leaves a stream only to administrators if this user may not read its ACL; export with the action "backup" to keep it open',
+    'if this user may not read the ACL of a stream, only administrators can access that stream after an import; to keep the ACL, export as a user with the action "backup"',
 } as const;
 
 /** The notes of one export or import. */

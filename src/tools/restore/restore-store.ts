@@ -102,7 +102,7 @@ export async function restoreStore(
     const { position } = moment;
     if (position < resumedAt || (forked !== null && position > forked)) {
       throw new CopyRefused(
-        `the target has an interrupted restore with ${resumedAt} events, which cannot become one with ${position}: repeat the earlier command, or use a new directory or keyspace`,
+        `the target has an interrupted restore with ${resumedAt} events, which cannot be continued as a restore of ${position} events: repeat the earlier command, or use a new directory or keyspace`,
       );
     }
     if (forked === null) {
@@ -155,6 +155,6 @@ async function forksBehind(archive: Archive, position: number): Promise<readonly
 function warningsOf({ end, reach }: Archive): readonly string[] {
   if (end >= reach) return [];
   return [
-    `the archive lacks the file with position ${end}: repeat the erasures, revocations and ACLs in it; --salvage also restores the later events`,
+    `the archive lacks the file with position ${end}, so the erasures, revocations and ACL changes in that file are not applied: repeat them; --salvage also restores the later events`,
   ];
 }

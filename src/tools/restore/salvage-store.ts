@@ -140,8 +140,8 @@ function warningsOf(
     .join(', ');
   return [
     ...gaps,
-    `salvaged ${counted(events, 'event')} from position ${position} on, with new positions${keepsRevisions ? '' : ' and revisions'}; consumer groups are as they were there`,
-    ...(streams.length === 0 ? [] : [`these streams lack events before their last one: ${named}${more}`]),
-    'any stream may lack its last events; repeat the deletions, erasures and changes of rights of the lost time',
+    `salvaged ${counted(events, 'event')} from position ${position} on, with new positions${keepsRevisions ? '' : ' and revisions'}; consumer groups are back in the state that they had at that position`,
+    ...(streams.length === 0 ? [] : [`these streams have gaps where events were lost: ${named}${more}`]),
+    'any stream may lack its last events; repeat the deletions, erasures and changes of rights that were made in the lost periods',
   ];
 }

@@ -49,7 +49,8 @@ export function breakAt(last: Link, event: RecordedEvent, tags: readonly string[
   const { streamId, revision, id, type, position } = event;
   if (revision > last.count) return { revision: last.count, problem: 'is missing' };
   if (revision < last.count || id === last.id) return { revision, problem: 'is repeated' };
-  if (position <= (last.position ?? -1)) return { revision, problem: 'lies before its predecessor' };
+  if (position <= (last.position ?? -1))
+    return { revision, problem: 'has a position that is not after that of the previous revision' };
   const text = Buffer.from(event.data).toString();
   const written = nextEvent(streamId, last, Number(parseObject(text)?.['label']), tags);
   const isSame = id === written.id && type === written.type && event.tags.join() === tags.join();

@@ -96,6 +96,7 @@ export class SavedRuns implements Disposable {
 
   async #delete(run: string): Promise<void> {
     const failure = await deleteStreams(this.#cleaner.client, run);
-    if (failure !== null) this.#cleaner.warn(`the streams ${streamOf(run, '')}* stay: ${failure.message}`);
+    if (failure !== null)
+      this.#cleaner.warn(`the streams ${streamOf(run, '')}* could not be deleted: ${failure.message}`);
   }
 }

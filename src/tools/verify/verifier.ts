@@ -92,7 +92,7 @@ export class Verifier {
     });
     run.signal.throwIfAborted();
     const isRefused = run.state.counts.longestRefusalMillis > run.options.pauseMillisMax;
-    if (isRefused) late.push(`the store has refused this user for longer than a pause may last: ${run.lastFailure}`);
+    if (isRefused) late.push(`the store has refused this user for longer than --max-pause: ${run.lastFailure}`);
     const open = run.isBroken ? unread : [...(unchecked.length > 0 ? unchecked : unanswered), ...unread, ...late];
     return this.report(open, [...done]);
   }
@@ -122,7 +122,8 @@ export class Verifier {
     if (acknowledged <= acknowledgedBefore)
       return [`no ${acknowledged > 0 ? 'further ' : ''}append was acknowledged: ${this.run.lastFailure}`];
     const appends = [races, newClients, this.#writers.mayNotClaim ? 1 : conditions];
-    if (appends.includes(0)) return [`a race or a new client got no answer: ${this.run.lastFailure}`];
+    if (appends.includes(0))
+      return [`the check of racing appends or of a new client got no answer: ${this.run.lastFailure}`];
     return linearizableReads === 0 ? ['no other member has answered a linearizable read'] : [];
   }
 

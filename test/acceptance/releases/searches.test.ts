@@ -23,7 +23,7 @@ it.each(['json', 'parquet'])('warns whenever it continues a %s export with != th
     const command = ['export', `${path}/${name}`, '--where', condition, ...flags];
     await begin(command);
     for (const { code, stderr } of [await runInProcess(command), await runInProcess(command)]) {
-      expect([code, stderr.includes('!= passed over objects')], name).toEqual([0, warns]);
+      expect([code, stderr.includes('!= did not match objects')], name).toEqual([0, warns]);
     }
   }
 });

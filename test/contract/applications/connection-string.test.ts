@@ -34,7 +34,7 @@ describe('a connection string', () => {
     const options = { credentials: { token: 'new' }, tls: { serverName: 'db' } };
     const tls = { caFile: 'ca', serverName: 'db' };
     expect(readDestination(text, options).options).toEqual({ ...options, tls, discover: false });
-    expect(() => readDestination(text, { tls: testTls })).toThrow('options.tls: has PEM');
+    expect(() => readDestination(text, { tls: testTls })).toThrow('options.tls: has certificates or keys as PEM data');
   });
 
   it.each([

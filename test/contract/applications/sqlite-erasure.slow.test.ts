@@ -166,7 +166,11 @@ it('warns of a reader that holds up its commits without a write-ahead log', asyn
   const reader = connect();
   reader.exec('begin; select * from guests');
   await client.eraseEvents('ann', [0], WHY);
-  await eventually('a warning', () => warnings.join().includes('another connection holds a read open'), 40_000);
+  await eventually(
+    'a warning',
+    () => warnings.join().includes('another connection holds a read transaction open'),
+    40_000,
+  );
   reader.exec('commit');
   await eventually('clean files', async () => (await copies()).length === 0, 120_000);
   stop.abort();

@@ -152,8 +152,8 @@ it.each(['none', 'first', 'second'])('finds output beyond the checkpoint (run by
     else expect(await runGraveyar(command, { main: checkOutRelease('5e7bbda1').main })).toMatchObject({ code: 0 });
   }
   const report = await takeOver('--dry-run');
-  expect(report).toContain('or they arrive inexact: "p"');
-  expect(report.includes('the estimate lacks')).toBe(old !== 'none');
+  expect(report).toContain('as inexact and may differ from the source: "p"');
+  expect(report.includes('the estimated duration does not include')).toBe(old !== 'none');
   using reads = vi.spyOn(GraveyarClient.prototype, 'readAll');
   await takeOver();
   expect(reads.mock.calls.some(([read]) => read?.from === null)).toBe(old !== 'none');

@@ -69,7 +69,7 @@ it('names a reader of $all and its subscriptions first, and one command restores
   const [first, ...rest] = await move('--dry-run');
   expect(first).toMatch(/User "ann" would miss .*"pay-1".* in \$all, .* to \$all::whole, \$all::typed\. /u);
   expect(rest.join()).not.toContain('"bob"');
-  expect(rest.join()).toContain('1 deleted stream; $ce- has no notice');
+  expect(rest.join()).toContain('1 deleted stream; in this store, the $ce- streams contain no entries');
   expect((await move())[0]).toBe(first);
   await expect(consumed(ann, '$all::typed', 'end-1')).rejects.toMatchObject(DENIED);
   await follow(first);
@@ -198,7 +198,7 @@ it('names a subscription that stays with the system events that release 0.5.0 ga
   const { move, admin, ann } = await begin({ $all: 'sales' }, [
     { stream: '$all', group: 'g', startPosition: 'C:0/P:0' },
   ]);
-  const warning = '"$all::g" stays with this store\'s system events';
+  const warning = '"$all::g" still includes this store\'s system events';
   await move();
   const bringOldGroup = () =>
     admin.groups.importGroup('$all::g', { includeSystem: true, after: null }, { annotation: '', parked: [] });
@@ -243,7 +243,7 @@ it('tells a refused consumer that the ACL of $all admits users', async () => {
 it('does not call the projections of a store in use stopped', async () => {
   const { project, move, admin } = await begin({});
   project('p');
-  expect((await move()).join()).toContain('projections arrive stopped');
+  expect((await move()).join()).toContain('projections are imported as stopped');
   await admin.append('end-1', [{ type: 't' }]);
-  expect((await move()).join()).not.toMatch(/arrive stopped|start --all/u);
+  expect((await move()).join()).not.toMatch(/imported as stopped|start --all/u);
 });

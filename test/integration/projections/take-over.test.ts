@@ -98,7 +98,7 @@ it.each([true, false])('goes on after output that is ahead of the checkpoint (en
   expect(await collected(next, 'p')).toEqual(['old', 2, 3]);
   expect(await texts(next, 'out')).toEqual(['1', '2', '3']);
   await next.serverProjections.stop('p');
-  expect(await source.moveTo(next)).toContain('has run here');
+  expect(await source.moveTo(next)).toContain('has already run in this store');
   expect((await next.serverProjections.state('p')).state).toEqual({ all: ['old', 2, 3] });
 });
 
@@ -141,7 +141,9 @@ it('brings partitions in steps, and their results, which erasures and resets rea
 it('names an aborted and a one-time projection in a dry run', async () => {
   const { client } = await begin();
   const source = new Source(EACH).checkpoint([], at(0)).put('once', '$ProjectionUpdated', { mode: 'OneTime' });
-  expect(await source.moveTo(client, { dryRun: true })).toMatch(/"once" stays behind.*\n.*"p" keeps its states/);
+  expect(await source.moveTo(client, { dryRun: true })).toMatch(
+    /"once" and its result are not imported.*\n.*"p" keeps its states/,
+  );
   source.status = 'Aborted/Stopped';
   expect(await source.moveTo(client, { dryRun: true })).toContain('"p" is inexact');
 });

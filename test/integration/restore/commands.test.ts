@@ -240,7 +240,7 @@ describe('backup extract undoes', () => {
     const extract = await filled('hard');
     await graveyar('stream', 'delete', 'hard', '--tombstone', '--yes');
     await backUp();
-    expect((await run(extract)).stderr).toContain('extract it with --as');
+    expect((await run(extract)).stderr).toContain('extract it under a new name with --as');
     await imported(await graveyar(...extract, '--as', 'hard-2'));
     expect(await typesOf('hard-2')).toBe('abc');
     expect(await client.streamMetadata('hard-2')).toMatchObject({ metadata: { custom: { colour: 'green' } } });

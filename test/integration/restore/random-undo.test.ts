@@ -117,7 +117,8 @@ it.each(seedsFor(runs(8)))('streams equal those without the mistakes (TEST_SEED=
   // A stream that has lost nothing keeps a wrong maximum age, and may then exceed its old count.
   const { stderr } = await extractSince(moments[0]?.position ?? 0);
   for (const stream of STREAMS) {
-    const isLeftOut = stream === 'a' && stderr.includes('"a" is left out, and keeps its lower limit');
+    const isLeftOut =
+      stream === 'a' && stderr.includes('"a" is left out of the extract, and keeps its retention limit');
     const content = (await contentOf(stream)).slice(isLeftOut ? -6 : 0);
     expect(content, stream).toEqual(await contentOf(`twin-${stream}`));
   }

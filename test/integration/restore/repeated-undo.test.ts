@@ -35,7 +35,7 @@ describe('a time inside an earlier mistake', () => {
   it('leaves the mended stream alone, and later returns all of it with its right limit', async () => {
     const { client, file, inside, rebuild, undoSince, lettersOf } = await mistaken();
     await rebuild(file);
-    expect((await undoSince(inside)).stdout).toContain('1 stream is whole already');
+    expect((await undoSince(inside)).stdout).toContain('1 stream is already complete');
     await client.deleteStream('s');
     await undoSince(inside);
     expect(await lettersOf('s')).toBe('abcde');
@@ -60,7 +60,7 @@ describe('a time inside an earlier mistake', () => {
       await unmarked(() => meddling(copies, kill, () => rebuild(file)));
       await client.deleteStream('s');
       const { stderr } = await rebuild((await extractSince(inside)).stdout);
-      expect(stderr.includes('an earlier undo may have been interrupted')).toBe(copies < 5);
+      expect(stderr.includes('an earlier "import --rebuild" may have been interrupted')).toBe(copies < 5);
       if (copies === 5) expect(await lettersOf('s')).toBe('abcde');
     }
   });
@@ -84,7 +84,7 @@ describe('after an undo without marks', () => {
     const [inside, { stdout: file }] = [await end(), await extract()];
     await unmarked(() => meddling(3, kill, () => rebuild(file)));
     expect((await rebuild((await extractSince(inside)).stdout)).stderr).toContain(
-      'extract from before the first mistake',
+      'extract again with a time before the first removal',
     );
     await undo();
     expect(await lettersOf('s')).toBe('abcd');
@@ -96,7 +96,9 @@ describe('a time after an undo', () => {
     const { file, end, rebuild, append, undoSince, lettersOf } = await mistaken();
     await meddling(copies, kill, () => rebuild(file));
     await append('s', 'f');
-    expect((await undoSince(await end())).stderr).toMatch(/interrupted before that time.*"s".*wrong state.*"s"/s);
+    expect((await undoSince(await end())).stderr).toMatch(
+      /interrupted before the time of.*"s".*incomplete state.*"s"/s,
+    );
     expect(await lettersOf('s')).toBe('abcdef');
   });
 

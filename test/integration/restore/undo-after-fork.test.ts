@@ -37,7 +37,7 @@ it("takes the parent's file, and keeps the erasures of both lineages", async () 
   const { code, stderr } = await fork.rebuild(file);
   expect([code, stderr]).toEqual([0, expect.stringContaining('"in the fork"')]);
   expect(await letters()).toEqual(['-b-d', 'abc-', 'abcd']);
-  expect((await fork.rebuild(file)).stdout).toContain('3 streams are whole already');
+  expect((await fork.rebuild(file)).stdout).toContain('3 streams are already complete');
 });
 
 it('names a way out for a stream that got events in only one lineage', async () => {
@@ -46,7 +46,7 @@ it('names a way out for a stream that got events in only one lineage', async () 
   for (const stream of 'st') await fork.append(stream, 'f');
   const { code, stderr } = await fork.rebuild((await extractOld()).stdout);
   expect(code).toBe(9);
-  expect(stderr.match(/(?<=stream ").(?=" has changed in one of the two lineages.*--as)/g)).toEqual(['s', 't']);
+  expect(stderr.match(/(?<=stream ").(?=" has changed since the restore or fork.*--as)/g)).toEqual(['s', 't']);
   expect(await letters()).toEqual(['abcd', 'cdf', 'cdf']);
 });
 

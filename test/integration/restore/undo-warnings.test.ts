@@ -31,16 +31,16 @@ it('lists each later request for an erasure once, and counts the blank events', 
   await client.eraseEvents('profile', [0], { reason: 'request 16' });
   const dry = await rebuild(extracted.stdout, '--dry-run');
   for (const { stderr } of [extracted, dry]) {
-    expect(stderr).toContain('a forgotten person may return; after the import, repeat these erasures');
+    expect(stderr).toContain('personal data that was meant to be erased; after the import, repeat these erasures');
     expect(stderr.match(/\d:\d\d\S*Z {2}reason "request\\u001b 15", requested by ".*legal.*"/g)).toHaveLength(1);
-    expect(stderr).toContain('3 erased events return blank');
+    expect(stderr).toContain('3 erased events return without content');
     expect(stderr).not.toMatch(/ann\b|profile/);
   }
   expect(dry.stderr).toContain('"request 16"');
   await client.access.setRole('r', [{ actions: ['read', 'append', 'delete', 'metadata', 'erase'], streams: '*' }]);
   await client.access.setUser('u', { password: PASSWORD, roles: ['r'] });
   const { stderr } = await run(['import', '-', '--rebuild'], extracted.stdout, 'u');
-  expect(stderr).toContain('repeat the erasures that the extract has listed');
+  expect(stderr).toContain('repeat the erasures that "graveyar backup extract" has listed');
   expect(await lettersOf('shared')).toBe('---');
 });
 
@@ -59,10 +59,10 @@ it('names what the copies disturb, in the dry run and before the import writes',
   const { stdout: file } = await extract();
   const warnings = warningsIn((await rebuild(file, '--dry-run')).stderr);
   expect(warnings.toSorted()).toEqual([
-    expect.stringMatching(/decided on a wrong state.*: "young", "written"$/),
+    expect.stringMatching(/based on an incomplete state.*: "young", "written"$/),
     expect.stringMatching(/maxAgeSeconds changes from 9000 to none for: "young"$/),
     expect.stringMatching(/maxCount changes from 1 to 3 for: "limited"$/),
-    expect.stringMatching(/another order.*: "after"$/),
+    expect.stringMatching(/a different order.*: "after"$/),
     expect.stringMatching(/forgets the ids.*: "limited"$/),
     expect.stringMatching(/conditions and queries.*: "limited", "written"$/),
   ]);
@@ -76,7 +76,7 @@ it.each([0, 15, 16])('names the newer events of a category, beside %i other cate
   await mark();
   await Promise.all(lost.map((stream) => client.deleteStream(stream)));
   const { stderr } = await rebuild((await extract()).stdout, '--dry-run');
-  expect(warningsIn(stderr)).toEqual([expect.stringMatching(/category.*another order.*: "prices-newer"$/)]);
+  expect(warningsIn(stderr)).toEqual([expect.stringMatching(/category.*a different order.*: "prices-newer"$/)]);
 });
 
 it('names the states that a projection loses or doubles, and the readers of its output', async () => {
@@ -98,13 +98,13 @@ it('names the states that a projection loses or doubles, and the readers of its 
   const named = warningsIn(stderr).filter((line) => line.startsWith('warning: projection'));
   expect(named.toSorted()).toEqual([
     expect.stringMatching(/"chained" writes its output again.*consumer group.*: "on-last"$/),
-    expect.stringMatching(/"each" loses for good.*: "m-1"$/),
-    expect.stringMatching(/"emits" may count events twice.*a reset mends that.*: "m-2"$/),
+    expect.stringMatching(/"each" permanently loses.*: "m-1"$/),
+    expect.stringMatching(/"emits" may count events twice.*a reset of the projection corrects that.*: "m-2"$/),
     expect.stringMatching(/"emits" writes its output again.*consumer group.*: "on-out"$/),
     expect.stringMatching(/"emits" writes its output again.*projection.*: "chained"$/),
     expect.stringMatching(/"handles" .*\$deleted.*: "m-1", "m-2"$/),
     expect.stringMatching(/"kurrent" may count events twice.*a reset loses.*: "m-1"$/),
-    expect.stringMatching(/"kurrent" may count events twice.*a reset mends that.*: "m-2"$/),
+    expect.stringMatching(/"kurrent" may count events twice.*a reset of the projection corrects that.*: "m-2"$/),
   ]);
 });
 
@@ -134,7 +134,7 @@ it('names an ACL that returns, and deletes no stream that this ACL hides from th
   await client.access.setRole('r', [{ actions: ['read', 'append', 'delete', 'metadata'], streams: '*' }]);
   await client.access.setUser('u', { password: PASSWORD, roles: ['r'] });
   const { stderr } = await run(['import', '-', '--rebuild'], (await extract()).stdout, 'u');
-  expect(stderr).toMatch(/the old ACL returns.*: "s"\n.*"s" needs another user/s);
+  expect(stderr).toMatch(/the old ACL.* is restored.*: "s"\n.*"s" cannot be rebuilt by this user/s);
   expect(await lettersOf('s')).toBe('b');
 });
 

@@ -40,7 +40,7 @@ describe('an extract', () => {
     await client.setStreamMetadata('short', { maxCount: 3 });
     const { code, stdout, stderr } = await extract();
     expect([code, stdout]).toEqual([10, '']);
-    expect(stderr).toContain('"short" is left out, and keeps its lower limit');
+    expect(stderr).toContain('"short" is left out of the extract, and keeps its retention limit');
     expect(stderr).toContain('"erased" was erased');
   });
 
@@ -67,7 +67,7 @@ describe('a rebuild', () => {
     expect((await undo()).stdout).toContain('rebuilt 1 stream, and appended 6 events');
     expect(await lettersOf('s')).toBe('bcdefg');
     expect((await client.streamMetadata('s')).metadata).toEqual(metadata);
-    expect((await undo()).stdout).toContain('1 stream is whole already');
+    expect((await undo()).stdout).toContain('1 stream is already complete');
   });
 
   it('does not return what the old maximum age would have removed by now', async () => {
@@ -95,7 +95,9 @@ describe('a rebuild', () => {
     await client.access.setUser('u', { password: PASSWORD, roles: ['r'] });
     await client.eraseEvents('t', [0], ASKED);
     const { stdout, stderr } = await run(['import', '-', '--rebuild'], file, 'u');
-    expect(stderr).toMatch(/"s" needs another user.*"append".*\n.*"t" needs another user.*"erase"/);
+    expect(stderr).toMatch(
+      /"s" cannot be rebuilt by this user.*"append".*\n.*"t" cannot be rebuilt by this user.*"erase"/,
+    );
     expect(stdout).not.toContain('hidden');
     expect([await lettersOf('s'), await lettersOf('t')]).toEqual(['cd', 'cd']);
   });
@@ -216,7 +218,7 @@ describe('a rebuild', () => {
     expect((await meddling(2, kill, () => rebuild(file))).stderr).toContain('run the same command again');
     expect((await rebuild(file)).stdout).toContain('appended 6 events');
     await append('s', 'e');
-    expect((await rebuild(file)).stdout).toContain('2 streams are whole already');
+    expect((await rebuild(file)).stdout).toContain('2 streams are already complete');
     expect([await lettersOf('s'), await lettersOf('t')]).toEqual(['abcde', 'abcd']);
   });
 
@@ -235,7 +237,7 @@ describe('a rebuild', () => {
   it('repeats the warning of an extract that lacks events', async () => {
     const { file, rebuild } = await truncated();
     const { stderr } = await rebuild(file.replace('"hasHoles":false', '"hasHoles":true'));
-    expect(stderr).toContain('"s" stays without the events that the archive lacks');
+    expect(stderr).toContain('"s" remains incomplete, because some of its events are not in the archive');
   });
 
   it('names a tombstoned stream, which gets another name', async () => {
@@ -253,7 +255,7 @@ describe('a rebuild', () => {
     await mark();
     await client.deleteStream('s');
     await client.append('s', [{ id, type: 'b' }]);
-    expect((await undo()).stderr).toContain("another event with a lost event's id");
+    expect((await undo()).stderr).toContain("a different event with a lost event's id");
     expect(await lettersOf('s')).toBe('b');
   });
 

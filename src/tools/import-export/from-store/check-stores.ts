@@ -29,7 +29,7 @@ export async function checkTarget(move: MoveContext): Promise<MoveCheckpoint> {
   if (saved.originalTimes !== originalTimes) {
     const used = saved.originalTimes ? 'with' : 'without';
     throw new CommandFailure(
-      `this import began ${used} --original-times; go on in the same way, or ${NEW_STORE_ADVICE}`,
+      `this import began ${used} --original-times; continue it ${used} that flag, or ${NEW_STORE_ADVICE}`,
     );
   }
   // Without the flag, the ACLs would get back the names of groups that are roles here.
@@ -58,7 +58,7 @@ async function checkIsNew(client: GraveyarClient): Promise<void> {
   for await (const { streamId } of client.readAll({ includeSystem: true })) {
     const stream = subjectOf(streamId) ?? streamId;
     if (isSystemStream(stream)) continue;
-    const merge = 'to add the events to this store, export that new store, and import the file here';
+    const merge = 'to add the events to this store, then export the new store, and import that file into this store';
     throw new CommandFailure(`this store is not new: it has the stream "${stream}"; ${NEW_STORE_ADVICE}; ${merge}`);
   }
 }
@@ -66,10 +66,15 @@ async function checkIsNew(client: GraveyarClient): Promise<void> {
 /** Throws the error of reading the record of a move, and says which users may read it. */
 export function explainDenial(cause: unknown): never {
   if (!(cause instanceof PermissionDeniedError)) throw cause;
-  const others = 'another user needs the actions read and append on *, and can continue only a move that they began';
-  throw new CommandFailure(`this user may not move a store here; import as an administrator; ${others}`, EXIT.denied, {
-    cause,
-  });
+  const others =
+    'a user who is not an administrator needs the actions read and append on *, and can continue only a move that they began';
+  throw new CommandFailure(
+    `this user may not import another store into this one; import as an administrator; ${others}`,
+    EXIT.denied,
+    {
+      cause,
+    },
+  );
 }
 
 /** Returns the newest event of an application. It has a `sourcePosition` if it was imported. */
@@ -127,6 +132,6 @@ async function hasOrRemoved(source: SourceStore, { streamId, revision, id }: Anc
 function otherSource(anchor: Anchor): CommandFailure {
   const lacks = `${placeOf(anchor)} at position ${anchor.sourcePosition.commit}`;
   return new CommandFailure(
-    `the source is another store than before, or was restored: it lacks ${lacks}; name the first source, or ${NEW_STORE_ADVICE}`,
+    `the source is another store than before, or was restored: it lacks ${lacks}; pass the original source as --from, or ${NEW_STORE_ADVICE}`,
   );
 }

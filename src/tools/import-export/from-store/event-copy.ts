@@ -54,7 +54,8 @@ const SAMPLES_PER_WINDOW = 16;
 const EVENTS_PER_SAMPLE = 32;
 
 const AHEAD = "events that were ahead of the server's clock have the time of their import";
-const LATE = 'events that the source got after the last step had begun have the time of their import';
+const LATE =
+  'events that were appended to the source after the last step of the move had begun have the time of their import';
 
 export class EventCopy implements EventSink {
   readonly #move: MoveContext;

@@ -58,7 +58,7 @@ export function fitEvent(event: SourceEvent, excluded: ReadonlySet<string>, find
   if (event.metadata.length > limits.metadataBytes) {
     const text = Buffer.from(event.metadata).toString();
     const kept = parseObject(text) === null ? '' : smallestMembers(text, limits.metadataBytes);
-    const loss = kept === '' ? 'its metadata' : 'the largest members of its metadata';
+    const loss = kept === '' ? 'its metadata' : 'the largest properties of its metadata';
     const size = `${counted(event.metadata.length, 'byte')}; the limit is ${counted(limits.metadataBytes, 'byte')}`;
     findings.needsAttention('event-metadata', `${placeOf(event)} loses ${loss}, which has ${size}`);
     fitted = { ...fitted, metadata: Buffer.from(kept) };

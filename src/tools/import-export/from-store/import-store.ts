@@ -145,7 +145,7 @@ async function complete(move: MoveContext, follower: SourceFollower): Promise<La
         if (late !== null)
           step.findings.needsAttention(
             'writer',
-            `${wrote(late)}; it is here, but make sure that its writer has stopped`,
+            `${wrote(late)}; the event was imported, but make sure that its writer has stopped`,
           );
         return step;
       }

@@ -106,13 +106,18 @@ export async function lastStep(
   if (takeOver && projections.length > 0) await checkErasures(context);
   if (takeOver && users + subscriptions + projections.length === 0) {
     const found = '--take-over found no user, persistent subscription or projection in the source';
-    const limit = 'it cannot read those of a graveyar_db, so restore a backup of such a source';
+    const limit =
+      'if the source is a graveyar_db, --take-over cannot read them, so restore a backup of the source instead';
     findings.needsAttention('take-over', `${found}; ${limit}`);
   }
   if (dryRun && projections.length > 0 && [checkpoint, record.checkpoint].some(lacksOutput)) {
-    const cause = 'release 0.5.0 has copied events, or the projections have too many inputs';
-    const search = 'the last step reads this store back to the checkpoint of each projection that emits';
-    findings.needsAttention('estimate', `${search}, because ${cause}; the estimate lacks that time`);
+    const cause = 'release 0.5.0 has copied some of the events, or the projections have too many inputs';
+    const search =
+      'the last step of the move must read this store backwards to the checkpoint of each projection that emits';
+    findings.needsAttention(
+      'estimate',
+      `${search}, because ${cause}; the estimated duration does not include that read`,
+    );
   }
   await checkCategories(context);
   const lastStepSeconds = ((clock.monotonicMillis() - startedAt) / 1000) * (dryRun ? REAL_TO_DRY : 1);
@@ -148,7 +153,7 @@ async function hasErasures({ client }: TakeOverContext): Promise<boolean> {
 /** An erasure does not reach states that arrive after it. Only administrators see erasures. */
 async function checkErasures(context: TakeOverContext): Promise<void> {
   if ((await unlessHidden(hasErasures(context), () => null)) !== true) return;
-  const risk = 'the states that projections get from the source may hold their content';
+  const risk = 'the projection states that are imported from the source may still hold the erased content';
   context.findings.needsAttention(
     'erasure',
     `events were erased in this store, and ${risk}; reset such projections, and erase again`,
@@ -160,6 +165,6 @@ async function checkCategories({ source, findings }: TakeOverContext): Promise<v
   const definition = await source.last('$projections-$by_category');
   const query = parseObject(Buffer.from(definition?.data ?? []).toString())?.['query'];
   if (typeof query !== 'string' || /^\s*first\s+-\s*$/iu.test(query)) return;
-  const here = 'here, $ce-NAME always has the streams that begin with NAME-';
+  const here = 'in this store, $ce-NAME always has the streams that begin with NAME-';
   findings.needsAttention('category', `$by_category has the setting ${JSON.stringify(query)} in the source; ${here}`);
 }

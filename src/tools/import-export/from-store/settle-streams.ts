@@ -42,17 +42,17 @@ export async function settleStreams(move: MoveContext & PlanContext, writes: boo
     if (plan.last === null && truncateBefore > (plan.lastRevision ?? Infinity) + 1) {
       findings.needsAttention(
         'metadata',
-        `stream "${stream}" has a $tb beyond its end, which hides no later events here`,
+        `stream "${stream}" has a $tb (truncate before) beyond its last revision; in this store, that setting does not hide events that are appended later`,
       );
     }
     if (!writes) return;
     const outcome = await apply(move, fitName(stream), plan);
     if (outcome === 'renumbered') {
       settled.renumbered.push(stream);
-      const effect = 'it begins again at revision 0, and old links would lead to its new events';
+      const effect = 'in this store, the stream begins again at revision 0, and old links would lead to its new events';
       findings.needsAttention(
         'revision',
-        `the source does not tell the revision of the deleted stream "${stream}"; ${effect}`,
+        `the source does not report the last revision of the deleted stream "${stream}"; ${effect}`,
       );
     }
     const hidden = (): null => {
@@ -75,7 +75,8 @@ export async function settleStreams(move: MoveContext & PlanContext, writes: boo
     if (!ledger.has('metadata', stream)) await settle(stream);
   });
   if (deleted > 0) {
-    const loss = '$ce- has no notice of deletions here, so its readers do not learn of them';
+    const loss =
+      'in this store, the $ce- streams contain no entries for deletions, so their readers do not learn of them';
     findings.needsAttention('deletion', `the source has ${counted(deleted, 'deleted stream')}; ${loss}`);
   }
   return settled;

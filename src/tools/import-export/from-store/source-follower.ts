@@ -171,7 +171,7 @@ export class SourceFollower {
     const createdAt = this.#times.next(event.createdAt, placeOf(event));
     const jump = isNew && !this.#move.originalTimes ? this.#times.describeJump() : null;
     if (jump !== null) {
-      const refusal = `${placeOf(event)}: ${jump}; to accept that, move into a new store with --original-times`;
+      const refusal = `${placeOf(event)}: ${jump}; to accept that, import into a new store with --original-times`;
       if (!this.#move.dryRun) throw new CommandFailure(refusal);
       this.refusals.add(refusal);
     }
@@ -196,7 +196,7 @@ export class SourceFollower {
     if (!isAfter(event.sourcePosition, this.#lastStored)) return;
     const problem = `the source has new events, such as ${placeOf(event)}`;
     if (this.isInUse) {
-      const advice = 'stop the writers of the source, and append their events here yourself';
+      const advice = 'stop the writers of the source, and append the new events to this store yourself';
       throw new CommandFailure(
         `${problem}, but applications have appended to this store; ${advice}, or ${NEW_STORE_ADVICE}`,
       );

@@ -54,7 +54,9 @@ export async function planStream(context: PlanContext, stream: string, only?: So
     source.last(metadataStreamOf(stream)),
   ]);
   if (end.state === 'unreadable')
-    about.needsAttention('cannot be read in the source, so it keeps all events of $all, unverified');
+    about.needsAttention(
+      'cannot be read in the source, so it gets all of its events that $all contains, and they are not verified',
+    );
   if (event === null || end.state === 'tombstoned') return { ...end, first, metadata: null, deletes: false };
   const { document, problem, isClosed } = readSourceMetadata(event);
   if (problem !== null) {
@@ -72,7 +74,7 @@ export async function planStream(context: PlanContext, stream: string, only?: So
   const custom = Buffer.byteLength(given.custom) <= room ? given.custom : smallestMembers(given.custom, room);
   if (custom !== given.custom) {
     about.needsAttention(
-      `loses the largest members of its metadata, which may have ${limits.streamMetadataBytes} bytes`,
+      `loses the largest properties of its metadata, because metadata is limited to ${limits.streamMetadataBytes} bytes`,
     );
   }
   // The source has written the new events of a deleted stream, but not yet its new metadata.
@@ -103,7 +105,7 @@ function withoutLosses(given: Document, shown: Shown, now: number, about: Findin
   }
   if (maxAgeSeconds !== null && first.createdAt + maxAgeSeconds * 1e6 + CLOCK_SLACK_MICROS < now) {
     about.needsAttention(
-      `loses its $maxAge of ${maxAgeSeconds}, because the source shows older events; compare the clocks`,
+      `loses its $maxAge of ${maxAgeSeconds}, because the source shows older events; compare the clocks of the source and this machine`,
     );
     maxAgeSeconds = null;
   }

@@ -146,7 +146,7 @@ export class Columns {
     for (const mapping of mappings) {
       const [, field = '', column = ''] = /^(\w+)=(.+)$/.exec(mapping) ?? [];
       if (!FIELDS.includes(field) || (this.#mapped.get(field) ?? column) !== column) {
-        const rule = `write field=column, once for a field; the fields are ${FIELDS.join(', ')}`;
+        const rule = `write field=column, once for each field; the fields are ${FIELDS.join(', ')}`;
         throw new CommandFailure(`--column ${mapping}: ${rule}`, EXIT.usage);
       }
       if (this.#isSetByFlag(field)) {
@@ -203,7 +203,7 @@ export class Columns {
     if (twice !== undefined) throw new EventLineError(`two columns are named ${quoted(twice)}`);
     const others = names.filter((name, at) => !keepsAll && !stored.has(at) && !IGNORED.includes(name));
     if (others.length > 0 && this.#flags.ignoreOtherColumns !== true) {
-      throw new EventLineError(`no field takes ${others.map(quoted).join(', ')}; use ${TABLE_FLAGS}`);
+      throw new EventLineError(`no event field is mapped to ${others.map(quoted).join(', ')}; use ${TABLE_FLAGS}`);
     }
     if (others.length > 0) this.ignored = others.map(quoted).join(', ');
     this.#last = { key, fields, revision, tags, taken };

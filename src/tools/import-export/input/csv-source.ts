@@ -27,7 +27,7 @@ const MAY_BE_CUT =
   'the last row has no line end; if the input was cut off, its last value is incomplete, and a second import does not correct it';
 const TRIM = '--trim removes the spaces around cells';
 const MYSQL =
-  'may come from MySQL or MariaDB, whose NULL is read as text, and whose \\0 before digits as another byte; if so, export json_object(…) with --batch --raw';
+  'may come from MySQL or MariaDB, whose NULL is imported as text, and whose \\0 followed by digits is imported as a different byte; if so, export json_object(…) with --batch --raw';
 const PADDED = /^[ \t]|[ \t]$/;
 const QUOTE = 0x22;
 const END_OF_COPY = '\\.';
@@ -235,7 +235,9 @@ class Table {
     }
     // If the header has such spaces too, they may be the file's layout, or a part of the value.
     if (isPadded && this.#hasPaddedHeader)
-      throw new EventLineError(`a value has spaces around it: ${TRIM}; to keep them, remove those of the header`);
+      throw new EventLineError(
+        `a value has spaces around it: ${TRIM}; to keep the spaces, remove the spaces around the column names in the header`,
+      );
     // Spreadsheets add empty cells. In the text format, such a cell follows an escaped delimiter.
     const hasMore = cells.slice(header.length).some((cell) => Boolean(cell) || this.#options.format === 'copy-text');
     const hasFewer = cells.length <= header.findLastIndex(Boolean) && !this.#options.columns.allowsShortRows;

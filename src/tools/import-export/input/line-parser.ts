@@ -43,9 +43,9 @@ const JSON_IN_TEXT =
   'a text that holds a JSON object is stored as one JSON string; to store the object, cast its column with ::json';
 const FOR_TABLES = `for the rows of a table, use ${TABLE_FLAGS}`;
 const JSON_AS_NAME =
-  'a stream id or type is a piece of JSON, which no erasure removes; --column stream=COLUMN.KEY takes one key of an object';
+  'a stream id or type is a piece of JSON, and stream ids and types can never be erased; --column stream=COLUMN.KEY takes one key of an object';
 const OTHER_UUIDS =
-  'some ids look like UUIDs, but get new ones, because only the form 3f2b8c1e-5a47-4d09-9c3e-71b0d6a4e852 is kept; convert the column before the first import, because other ids would append the events again';
+  'some ids look like UUIDs, but are replaced by new ids, because only the form 3f2b8c1e-5a47-4d09-9c3e-71b0d6a4e852 is kept; convert the column before the first import, because a later import with converted ids would append the events again';
 const LARGE_OBJECTS = 'if they are the numbers of large objects in PostgreSQL, export lo_get(COLUMN) instead';
 
 export class LineParser {
@@ -99,7 +99,7 @@ export class LineParser {
     }
     if (this.#ambiguous !== null) {
       const { first, count } = this.#ambiguous;
-      const which = `${counted(count, 'time is', 'times are')} in an hour that the zone repeats or skips`;
+      const which = `${counted(count, 'time is', 'times are')} in an hour that the time zone repeats or skips`;
       notes.push(`${which}, first in ${this.place(first)}; each is read so that it follows the line before it`);
     }
     return notes;

@@ -30,21 +30,27 @@ const OTHERS_MAX = 100;
 /** For more categories, one read of all events costs less than a search for each. */
 const CATEGORY_READS_MAX = 16;
 const ORDER =
-  'the copies will follow newer events with the same tags or category, so queries, and projections and read models even after a reset, see them in another order than before; those events are in';
+  'the re-imported events will come after newer events with the same tags or category, so queries, projections and read models see them in a different order than before, even after a reset; the newer events are in these streams';
 const OF_STREAMS: readonly (readonly [applies: (stream: FileStream) => boolean | undefined, warning: string])[] = [
   [
     ({ hasReadable }) => hasReadable,
-    'while a stream is rebuilt, conditions and queries miss its readable events too, so pause every writer whose condition may match events of',
+    'while a stream is rebuilt, conditions and queries miss its readable events too, so pause every writer whose condition may match events of these streams',
   ],
-  [({ completesUndo }) => completesUndo, 'this completes an undo that was interrupted before that time, for'],
-  [({ isWrittenSince }) => isWrittenSince, 'events that were decided on a wrong state after the mistake stay in'],
+  [
+    ({ completesUndo }) => completesUndo,
+    'this import also completes an earlier "import --rebuild" that was interrupted before the time of --removed-since; affected streams',
+  ],
+  [
+    ({ isWrittenSince }) => isWrittenSince,
+    'events that were appended after the removal may be based on an incomplete state, and are kept; affected streams',
+  ],
   [
     (stream) => stream.plan?.deletes === true && lacksOlder(stream),
-    'the store forgets the ids of events that stay removed, so a late retry or a repeated import stores those again in',
+    'the store forgets the ids of events that stay removed, so a late retry or a repeated import stores those events again; affected streams',
   ],
   [
     ({ isOrderUnsure }) => isOrderUnsure,
-    'an earlier undo may have been interrupted, so check the order in the file, or extract from before the first mistake, for',
+    'an earlier "import --rebuild" may have been interrupted, so check the order of the events in the file, or extract again with a time before the first removal; affected streams',
   ],
 ];
 
@@ -78,7 +84,11 @@ export function warnOfPlans(file: RebuildFile, warnings: Warnings): number {
   let blank = 0;
   for (const stream of file.streams.values()) {
     const { stream: name, plan, erases, limitChanges = [] } = stream;
-    if (erases === true) warnings.add('the import repeats erasures of events that are readable in', name);
+    if (erases === true)
+      warnings.add(
+        'the import erases events that are erased in the file but still readable in this store; affected streams',
+        name,
+      );
     if (plan === undefined) continue;
     for (const [applies, warning] of OF_STREAMS) if (applies(stream) === true) warnings.add(warning, name);
     for (const change of limitChanges) warnings.add(`${change} for`, name);
@@ -89,8 +99,8 @@ export function warnOfPlans(file: RebuildFile, warnings: Warnings): number {
 
 /** Returns the sentence about the events that return without their content. */
 export function blankWarning(count: number): string {
-  const cause = 'an erasure by tag or value also covers all removed events of the streams that it has found';
-  return `warning: ${counted(count, 'erased event returns', 'erased events return')} blank; ${cause}`;
+  const cause = 'an erasure by tag or value also covers all removed events of the streams in which it found a match';
+  return `warning: ${counted(count, 'erased event returns', 'erased events return')} without content; ${cause}`;
 }
 
 /** Names the other streams that have used a tag or the category of a copy after its original. */

@@ -36,7 +36,7 @@ interface Readable {
   readonly unerased: Range[];
 }
 
-export const CHANGED = 'has changed since the extract; pause its writers, and repeat both commands';
+export const CHANGED = 'has changed since the extract; pause its writers, and repeat the extract and the import';
 
 /** Rejects as a read of the stream does. */
 export async function examineStream(client: GraveyarClient, file: RebuildFile, stream: FileStream): Promise<Finding> {
@@ -90,11 +90,11 @@ async function read(client: GraveyarClient, file: RebuildFile, stream: string): 
     const isOriginal = line.erasedAt === 0 && line.revision === revision;
     if (line.erasedAt !== null && (isOriginal || !hasContent(event))) extend(found.unerased, revision);
     else if (line.digest !== digestOf(event)) {
-      found.problem ??= `has another event with a lost event's id, at revision ${revision}; extract it with --as`;
+      found.problem ??= `has a different event with a lost event's id, at revision ${revision}; extract the stream under a new name with --as`;
     } else if (line.erasedAt !== null && line.erasedAt < event.position) extend(found.unerased, revision);
     else if (line.erasedAt !== null) {
       // An erasure by tag covers all removed events, so it may not have meant this one.
-      found.problem ??= `keeps a copy at revision ${revision} whose original was erased later; erase the copies that must go too, and repeat both commands`;
+      found.problem ??= `keeps a copy at revision ${revision} whose original was erased later; erase the copies that should be erased too, and repeat the extract and the import`;
     }
   };
   try {

@@ -48,12 +48,13 @@ interface Options {
 }
 
 const TOMBSTONED =
-  'is tombstoned, and takes no events; extract it by name with --as, and import that without --rebuild';
-const ERASED = 'has an erasure that is newer than the extract; repeat both commands';
-const ERASED_MEANWHILE = 'was erased during the import, which may have missed copies; repeat that erasure';
+  'is tombstoned, and accepts no events; extract it under a new name with --as, and import that file without --rebuild';
+const ERASED = 'has an erasure that is newer than the extract; repeat the extract and the import';
+const ERASED_MEANWHILE =
+  'was erased during the import, and the erasure may have missed re-imported events; repeat that erasure';
 const REASON = 'the original of this copy was erased';
 const FORKED =
-  "has changed in one of the two lineages; if this store's own archive lacks its events, back the store up, extract the stream from the earlier lineage with --as, and import that without --rebuild";
+  "has changed since the restore or fork, in this store or in the earlier lineage; if this store's own archive lacks its events, back the store up, extract the stream from the earlier lineage with --as, and import that file without --rebuild";
 
 export class Rebuild {
   readonly #client: GraveyarClient;
@@ -178,7 +179,7 @@ export class Rebuild {
     const read = aclAfter(stream, present)?.read;
     if (this.#allowWiderAcls || !isWider(read, stream.readers)) return undefined;
     const now = read === undefined ? 'every user with a grant' : JSON.stringify(read);
-    return `would show its lost events to ${now}, but its ACL has admitted only ${JSON.stringify(stream.readers)} all the time; narrow the ACL, or pass --allow-wider-acls`;
+    return `would show its lost events to ${now}, but only ${JSON.stringify(stream.readers)} had read access the whole time; narrow the ACL, or pass --allow-wider-acls`;
   }
 
   async #finish(stream: FileStream): Promise<string | undefined> {
@@ -263,7 +264,9 @@ function changesOf(stream: FileStream, present: StreamMetadata): string[] {
   const changed = FIELD_NAMES.filter((name) => METADATA_FIELDS[name].isExported && present[name] !== old[name]);
   return [
     ...changed.map((name) => `${name} changes from ${present[name] ?? 'none'} to ${old[name] ?? 'none'}`),
-    ...(isDeepStrictEqual(aclAfter(stream, present), present.acl) ? [] : ['the old ACL returns, and may refuse you,']),
+    ...(isDeepStrictEqual(aclAfter(stream, present), present.acl)
+      ? []
+      : ['the old ACL, which may deny you access, is restored']),
   ];
 }
 
@@ -283,5 +286,5 @@ function problemOf(error: unknown): string {
   if (!(error instanceof GraveyarError) || isTemporary(error)) throw error;
   if (error.code === 'EVENT_ID_CONFLICT') return CHANGED;
   if (error.code !== 'PERMISSION_DENIED') throw error;
-  return `needs another user: ${error.message.replace('; nothing was done', '')}`;
+  return `cannot be rebuilt by this user: ${error.message.replace('; nothing was done', '')}`;
 }

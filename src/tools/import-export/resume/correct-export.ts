@@ -106,7 +106,10 @@ export async function correctExport(correction: Correction, from: number): Promi
   for (const stream of streams) if ((await isReadable?.(stream)) === false) notes.add('hidden', stream);
   if (deleted === 0 || keepDeleted) return;
   const events = counted(deleted, 'deleted event');
-  if (keepsDeleted) warn(`${file} keeps ${events}, as it did in earlier releases; ${ANEW}, or pass --keep-deleted`);
+  if (keepsDeleted)
+    warn(
+      `${file} keeps ${events}, as it did in earlier releases; ${ANEW} to drop deleted events, or pass --keep-deleted to keep them`,
+    );
   else notes.say(`removed ${events} from the file`);
 }
 

@@ -48,7 +48,11 @@ export async function judgeMatches(comparison: Comparison): Promise<void> {
     if (++count % 10_000 === 0) await yieldToEventLoop().then(() => stopIfInterrupted(interrupted));
   }
   for (const place of goesBack ? comparison.rows<Match>(REORDERED) : [])
-    comparison.fail('reorderedStreams', place, 'from here on, the stream itself has another order');
+    comparison.fail(
+      'reorderedStreams',
+      place,
+      'from this event on, the stream has a different order in the store than in the file',
+    );
 }
 
 /** An import lowers a future time, and raises a time to that of the event before. */

@@ -79,7 +79,12 @@ async function judgeExpired(
   for (const [at, { line }] of rows.entries()) {
     const { exists = true, refusal } = answers[at] ?? {};
     if (exists || refusal !== undefined) comparison.passed.expired += 1;
-    else comparison.fail('missing', { stream, line }, 'the stream has lost events, but does not know this one');
+    else
+      comparison.fail(
+        'missing',
+        { stream, line },
+        'events of the stream have expired, but this event is not among them',
+      );
   }
 }
 

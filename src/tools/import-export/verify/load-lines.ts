@@ -47,5 +47,5 @@ function loadEvent(comparison: Comparison, parsed: ParsedEvent): void {
     if (warning !== null) comparison.notes.add(`${parser.place(line)}: ${warning}`);
   } else if (comparison.sql(REPEATS).get(stream, event.id, content, revision) !== undefined)
     comparison.passed.repeated += 1;
-  else comparison.fail('missing', { stream, line }, 'an earlier line has its id for another event');
+  else comparison.fail('missing', { stream, line }, 'an earlier line has the same id for a different event');
 }

@@ -66,7 +66,7 @@ it('backs up a running and then a stopped store, erases, prunes and verifies', a
     { from: 5, to: 5 },
   ];
   expect(JSON.parse((await backup('list', ...from, '--json')).stdout)).toMatchObject({ lineages: [{ restorable }] });
-  expect((await backup('list', '--from', at('a/b'))).stdout).toContain('its --key-file shows');
+  expect((await backup('list', '--from', at('a/b'))).stdout).toContain('pass the --key-file of this archive');
   expect(await backup('verify', ...from)).toMatchObject({ code: 0, stdout: containing('is intact: 5 events') });
   expect(await backup('verify', '--from', at('a/b'))).toMatchObject({ code: 12, stderr: containing('no key file') });
 });

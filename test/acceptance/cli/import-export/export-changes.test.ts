@@ -206,7 +206,7 @@ it('closes a stream whose ACL the user may not read', async () => {
   const { admin, file, resume } = await exporter('reader');
   await admin.setStreamMetadata('x-1', { acl: { read: ['ann'], metadataRead: [] } });
   await admin.append('x-1', [EVENT]);
-  expect(await resume('--partial')).toMatch(/only to administrators.*"x-1"/);
+  expect(await resume('--partial')).toMatch(/only administrators can access.*"x-1"/);
   expect(readersIn(file)).toEqual(['x-1 []']);
 });
 

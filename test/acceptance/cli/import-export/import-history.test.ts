@@ -169,7 +169,7 @@ describe('the times', () => {
   it('that change are reported with their cause, and can stay in the metadata', async () => {
     const target = await serviceOfTest();
     const { stdout } = await importInto(target, file, '--keep-times', '--original-times');
-    expect(stdout).toMatch(/2 times changed.*\n {2}line 2 .* 2 times by up to 8 days/);
+    expect(stdout).toMatch(/2 times changed.*\n {2}line 2 .* the time of 2 events by up to 8 days/);
     expect(await days(target.client())).toEqual(['2020-01-01', '2020-01-11', '2020-01-11', '2020-01-11', '2020-02-01']);
     const [third] = await target.client().readAll({ from: 2 }).toArray();
     expect(Buffer.from(third?.metadata ?? []).toString()).toBe('{"originalCreatedAt":"2020-01-03T00:00:00.000Z"}');
@@ -308,7 +308,7 @@ describe('a table', () => {
     [/line 1: no column "stream"/, 'a,t\nstream,type\nz,t'],
     [/20 rows above the header/, `${'Title\n'.repeat(20)}stream,type\ns,t`],
     [/line 1: no column "stream"/, `${'Title\n'.repeat(21)}stream,type\ns,t`],
-    [/line 1: no field takes "payload"/, 'stream,type,payload\ns,t,1'],
+    [/line 1: no event field is mapped to "payload"/, 'stream,type,payload\ns,t,1'],
     [/columns are ignored: "payload"/, 'stream,type,payload\ns,t,1', '--ignore-other-columns'],
     [/line 1: two columns are named "type"/, 'stream,type,type\ns,t,u'],
     [/line 4: the row has 1 column/, 'stream,type,dataText\r\ns,t,"a\r\nb"\r\n(1 row)'],
@@ -379,7 +379,7 @@ it('says when a failed import has not set the ACLs of its streams', async () => 
     {},
   ];
   const input = lines.map((line) => JSON.stringify(line)).join('\n');
-  expect((await importInto(await serviceOfTest(), input, '--keep-times')).stderr).toContain('may limit only reading');
+  expect((await importInto(await serviceOfTest(), input, '--keep-times')).stderr).toContain('may restrict only reads');
   expect((await importInto(await serviceOfTest(), input)).stderr).not.toContain('ACLs');
 });
 

@@ -93,7 +93,7 @@ describe.each([[[]], [['--dry-run']]])('with %j', (mode) => {
   it('a tombstone for a stream with events in the file is refused', async () => {
     const file = `${fileOf({})}{"stream":"s","streamMetadata":{},"tombstone":true}\n`;
     const { stdout, stderr } = await importInto(await serviceOfTest(), file, ...mode);
-    expect(stdout + stderr).toContain('line 2: stream "s" is tombstoned in the file, but exists here');
+    expect(stdout + stderr).toContain('line 2: stream "s" is tombstoned in the file, but exists in this store');
   });
 });
 

@@ -190,7 +190,7 @@ it('adds the events to a store in use by way of a new store, as its refusal advi
   source.setMetadata('s', '{"$tb":2}', 2);
   for (const flags of [['--dry-run'], ['--follow'], ['--take-over'], []]) {
     const { code, stderr } = await runInProcess(['import', '--from', member.url, '--address', used.address, ...flags]);
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/not new.*export that new store, and import the file/)]);
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/not new.*export the new store, and import that file/)]);
   }
   expect(await used.client().readAll({ includeSystem: true }).toArray()).toHaveLength(1);
   await move();

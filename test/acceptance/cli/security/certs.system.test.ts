@@ -108,8 +108,8 @@ describe('certs create', () => {
     [['--days', '0'], 'from 1 to 3650'],
     [['--member', 'a', '--client', 'a'], 'the name a is given twice'],
     [['--add'], '--add needs --member or --client'],
-    [['--add', '--member', 'a'], '--add needs the authority in certs: ENOENT'],
-    [['--trust', 'old'], '--trust needs an authority in old: ENOENT'],
+    [['--add', '--member', 'a'], '--add needs the certificate authority in certs: ENOENT'],
+    [['--trust', 'old'], '--trust needs a certificate authority in old: ENOENT'],
   ])('refuses %j', async (args, message) => {
     const refused = await certs('create', ...args);
     expect([refused.code, refused.stdout]).toEqual([2, '']);

@@ -70,7 +70,7 @@ describe('a run', () => {
     await access.setUser('u', { roles: ['r'] });
     const { code, stdout, stderr } = await verify('--duration', '100ms', '--max-pause', '1h').ended;
     expect([code, stdout]).toEqual([0, expect.stringContaining('not checked')]);
-    expect(stderr).toMatch(/the streams graveyar-verify-\w+-\* stay: .*"delete"/);
+    expect(stderr).toMatch(/the streams graveyar-verify-\w+-\* could not be deleted: .*"delete"/);
   });
 
   it('names a race that both appends have won, even if a subscriber sees it before their answers', async () => {
@@ -223,7 +223,10 @@ describe('the state', () => {
     expect(await verify(...SHORT).ended).toMatchObject({ code: 3 });
     await running.signal('SIGTERM');
     const elsewhere = await runInProcess(['verify', '--state', verify.path, '--address', '127.0.0.1:1']);
-    expect(elsewhere).toMatchObject({ code: 2, stderr: expect.stringContaining('has an open run against') as unknown });
+    expect(elsewhere).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('has an unfinished run against') as unknown,
+    });
     {
       using database = new DatabaseSync(`${verify.path}/state.db`);
       database.exec(`UPDATE state SET json = '{'`);

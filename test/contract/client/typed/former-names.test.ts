@@ -105,7 +105,7 @@ describe('queries', () => {
     const { client, view } = await start();
     const filter = { kind: 'search', types: ['signed-up'] } as const;
     await client.groups.ensure('g', { filter });
-    await expect(view.consume('g', () => 0).finished).rejects.toThrow('lacks a name of a renamed type');
+    await expect(view.consume('g', () => 0).finished).rejects.toThrow('a former name of a renamed event type');
     await view.groups.ensure('g', { filter });
     expect(await client.groups.get('g')).toMatchObject({ lagEvents: 2 });
     await view.consume('g', () => 0).stop();
@@ -155,7 +155,7 @@ describe('reads', () => {
     [{ a: 'c', b: 'c' }, 'overlaps another former field'],
     [{ items: 'lines', 'items.sku': 'lines.code' }, 'overlaps another former field'],
     [{ 'items[0].a': 'b' }, 'is not a path'],
-    [{ sku: 'lines.code' }, 'lies in a list'],
+    [{ sku: 'lines.code' }, 'is inside an array'],
   ])('refuse %j', async (fields, message) => {
     await expect(read(fields, { lines: [{ code: 1 }] })).rejects.toThrow(message);
   });
@@ -228,8 +228,7 @@ describe('an erasure', () => {
       () => view.eraseMatching({ tag: 'ann' }, { reason: REASON, fields }),
       () => view.eraseEvents('old', 'all', { reason: REASON, fields }),
     ];
-    for (const erase of refused)
-      await expect(erase()).rejects.toThrow('of the type "mailed" have a field of their own');
+    for (const erase of refused) await expect(erase()).rejects.toThrow('of the type "mailed" have an unrelated field');
     await view.eraseEvents('old', [0], { reason: REASON, fields });
     expect(await stored(client, 'old')).toEqual([{ email: null }, { email: 'ann' }]);
     await view.eraseMatching({ tag: 'ann' }, { reason: REASON, fields: { data: ['address', 'email'] } });

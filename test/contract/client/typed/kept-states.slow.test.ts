@@ -320,7 +320,10 @@ describe('snapshots', () => {
       );
       await shut.load('a');
       expect(await client.callsOf(() => shut.load('a'))).toEqual([`read ${SNAPSHOTS} -`, 'read a -']);
-      expect([await kept(), warnings]).toEqual([[undefined], [expect.stringContaining('state: has a constant')]]);
+      expect([await kept(), warnings]).toEqual([
+        [undefined],
+        [expect.stringContaining('state: has a shared constant')],
+      ]);
     });
 
     it('are used until the constant of the initial state is another', async () => {

@@ -102,7 +102,7 @@ it('refuses a condition that names only the value before its normalization', asy
     const query = { items: values.flatMap((value) => byEmail(value).items) };
     return view.append('s', [{ type: 't', data: { email: 'Ann' } }], { condition: { query } });
   };
-  await expect(append('Ann')).rejects.toThrow('but the condition names the given value');
+  await expect(append('Ann')).rejects.toThrow('but the condition tests for the value from before that change');
   await append('Ann', 'ann');
   expect(await texts()).toEqual(['{"email":"ann"}']);
 });

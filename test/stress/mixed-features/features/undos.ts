@@ -27,7 +27,7 @@ export function undos(world: World): Feature {
     const words = ['backup', 'extract', stream, '--from', servers.archive, '--removed-since-position', `${since}`];
     const { code, stdout, stderr } = await servers.attempt(...words);
     // The archive of a restored store lacks what the store had reclaimed.
-    if (code === EXIT.notFound || stderr.includes('the archive may lack the limits of that moment')) return null;
+    if (code === EXIT.notFound || stderr.includes('the archive may not contain the retention settings')) return null;
     if (code !== 0) throw new Error(`the extract exits with ${code}: ${stderr}`);
     const lines = stdout.trim().split('\n').slice(1);
     note(lines.map((line) => JSON.parse(line) as Place));

@@ -69,7 +69,8 @@ export class Loss {
     if (losses.length === 0) return null;
     const sentences = [`${losses.join(', and ')}.`];
     const unnamable = new Set([...this.#unnamable.backup, ...this.#unnamable.read]);
-    if (unnamable.size > 0) sentences.push(`No grant can name ${listed(unnamable)}, so change the ACLs there.`);
+    if (unnamable.size > 0)
+      sentences.push(`No grant can name ${listed(unnamable)}, so change the ACLs of those streams instead.`);
     if (this.lacksAclOfAll) sentences.push('Subscriptions to $all also need a role that the ACL of $all names.');
     const grants = Object.entries(this.#patterns).flatMap(([action, patterns]) =>
       [...patterns].sort().map((pattern) => `${action} on ${pattern}`),
@@ -78,8 +79,8 @@ export class Loss {
       const reach = this.#patterns.backup.size > 0 ? 'whatever their ACLs say' : 'unless their ACLs forbid it';
       sentences.push(
         'The following command restores this access.',
-        `It also opens direct reads, the metadata and the consumer groups of all streams that it matches, ${reach}.`,
-        'That includes later streams and the results of later projections. Its users can then read their streams through every view.',
+        `It also gives access to the events, the metadata and the consumer groups of all streams that its grants match, ${reach}.`,
+        'That includes later streams and the results of later projections. The users can then read these streams through every view.',
       );
     }
     return { text: sentences.join(' '), grants };

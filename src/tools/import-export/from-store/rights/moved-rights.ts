@@ -116,7 +116,8 @@ export class MovedRights implements StreamRights {
       (filter.kind === 'stream-prefix' && filter.prefix.startsWith('$$')) ||
       selectorOf(source)({ name: '$$', isPrefix: true })
     ) {
-      const cause = 'its filter would also select system events that stop every consumer but an administrator';
+      const cause =
+        'its filter would also select system events, which stop every consumer that is not an administrator';
       this.#context.findings.needsAttention(
         LOST_ACCESS,
         `Persistent subscription "${name}" gets no events of metadata streams here, because ${cause}.`,
@@ -140,10 +141,10 @@ export class MovedRights implements StreamRights {
       if (dryRun && !isInUse && (await unlessHidden(isAsImported(this.#context, group), () => null)) === true) continue;
       this.#plan.groups = this.#plan.groups.filter((one) => one.name !== name);
       const advice =
-        'No grant helps, so create it again at its checkpoint, with a filter that leaves out the streams that begin with $.';
+        'No grant can fix this, so create the subscription again at its checkpoint, with a filter that leaves out the streams that begin with $.';
       findings.needsAttention(
         LOST_ACCESS,
-        `Persistent subscription "${name}" stays with this store's system events, which may stop every consumer but an administrator. ${advice}`,
+        `Persistent subscription "${name}" still includes this store's system events, which may stop every consumer that is not an administrator. ${advice}`,
       );
     }
   }

@@ -132,7 +132,7 @@ async function readView(context: TakeOverContext, view: string, names: Names): P
   if ((maxCount ?? maxAgeSeconds ?? (truncateBefore || null)) !== null) {
     context.findings.needsAttention(
       KIND,
-      `The source removes old links from "${view}". Here that stream shows all events that exist.`,
+      `The source removes old links from "${view}". In this store, that stream shows all events that exist.`,
     );
   }
   return acl?.read?.flatMap((name) => (name === EVERYBODY && view !== '$all' ? name : names(name))) ?? null;

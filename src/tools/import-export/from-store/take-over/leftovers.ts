@@ -52,7 +52,9 @@ export async function removeGroups(context: TakeOverContext, present: ReadonlySe
       about.note(`${DELETED}.`);
     } else {
       const cause =
-        isLeftover === null ? 'only an administrator can see its history' : 'it was created, changed or consumed here';
+        isLeftover === null
+          ? 'only an administrator can check whether it was used in this store'
+          : 'it was created, changed or consumed here';
       about.needsAttention(`is not in the source, but stays, because ${cause}.`);
     }
   }

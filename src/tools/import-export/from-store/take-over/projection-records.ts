@@ -72,7 +72,7 @@ export async function readDefinitions({
     if (mode === 'OneTime' || mode === 'Transient') {
       findings.needsAttention(
         'one-time',
-        `the projection "${name}" stays behind with its result, because it is not continuous`,
+        `the projection "${name}" and its result are not imported, because it is not continuous`,
       );
     } else
       found.push({

@@ -70,7 +70,8 @@ export async function takeOverProjections(context: TakeOverContext): Promise<Imp
     await place(context, one, progress).catch((error: unknown) => giveUp(context, one, error));
   const enabled = arrivals.filter(({ settings }) => settings['enabled'] === true).map(({ name }) => `"${name}"`);
   if (context.takesOver && context.dryRun && enabled.length > 0) {
-    const advice = 'disable these projections in the source before the last import, or they arrive inexact';
+    const advice =
+      'disable these projections in the source before the last import, or they are imported as inexact and may differ from the source';
     context.findings.needsAttention('projection', `${advice}: ${enabled.join(', ')}`);
   }
   for (const one of system) {
@@ -80,7 +81,7 @@ export async function takeOverProjections(context: TakeOverContext): Promise<Imp
   if (context.takesOver && all.length > 0) {
     const advice = context.isInUse
       ? 'this import starts no projection; start any new one with: graveyar projections start NAME'
-      : 'projections arrive stopped; after the move, run: graveyar projections start --all';
+      : 'projections are imported as stopped; after the move, run: graveyar projections start --all';
     context.findings.needsAttention('projection', advice);
   }
   return outcomes;
@@ -129,7 +130,7 @@ async function createAll(
       const declared = (await sandbox.load(script, 0, true)).definition;
       if (declared.outputsResults) outcome.resultStreams = resultStreamsOf(name, declared);
       for (const warning of declared.warnings)
-        about(context, name).needsAttention(`may differ here: ${warningText(warning)}`);
+        about(context, name).needsAttention(`may behave differently in this store: ${warningText(warning)}`);
       const isNew = context.dryRun || (await create(context, outcome));
       const arrival = { ...projection, outcome, declared };
       if (isNew || !context.isInUse) {
@@ -138,7 +139,7 @@ async function createAll(
       } else about(context, name).needsAttention('stays as it is, because applications have appended to this store');
     } catch (error) {
       outcome.refusal = isTaken(error) ? null : reasonOf(error);
-      if (outcome.refusal === null) about(context, name).note('has run here, and stays as it is');
+      if (outcome.refusal === null) about(context, name).note('has already run in this store, and stays as it is');
       else about(context, name).needsAttention(`was left out (--json has its script): ${outcome.refusal}`);
     }
   }
@@ -238,7 +239,7 @@ async function reportExactness(
     const cause = isEnabled ? 'is enabled in the source' : 'has stopped without a final checkpoint';
     const advice = `${isEnabled ? '' : 'enable it, '}let it catch up and disable it in the source before the last import`;
     about(context, name).needsAttention(
-      `is inexact, because it ${cause}: it goes on from ${start}, without events that were removed since; ${advice}`,
+      `is inexact (it may differ from the source), because it ${cause}: it continues from ${start}, without the events that were removed since then; ${advice}`,
     );
   } else if (checkpoint === null) about(context, name).note('has no states yet, and begins at the first event');
   else about(context, name).note('keeps its states and its position');
@@ -258,7 +259,7 @@ function reportDifferences(context: TakeOverContext, { name, settings, declared 
   // A source without authentication runs all projections as `$system`.
   if (!/\$admins|"\$system"/u.test(JSON.stringify(settings['runAs'] ?? '$admins'))) {
     about(context, name).needsAttention(
-      'ran without the rights of an administrator, and runs with yours here; its owner should update it',
+      'ran without the rights of an administrator, but runs with your rights in this store; its owner should update it',
     );
   }
 }
@@ -269,7 +270,7 @@ async function giveUp(context: TakeOverContext, one: PendingProjection, error: u
     about(context, one.name).needsAttention(`loses its states, and starts only after a reset, ${risk}`);
     return;
   }
-  if (one.outcome.emit) about(context, one.name).needsAttention(`is taken to have handled all events, ${risk}`);
+  if (one.outcome.emit) about(context, one.name).needsAttention(`is assumed to have handled all events, ${risk}`);
   adviseEmitFrom(context, one, context.dryRun ? 0 : await endOfStore(context));
 }
 
@@ -288,13 +289,14 @@ async function takeOverSystem(
   if (typeof query !== 'string' || !DEFAULT_QUERIES.includes(query.replace(/\s/g, ''))) {
     return `has the setting ${JSON.stringify(query)}, but this store knows only KurrentDB's default`;
   }
-  if (!context.takesOver) return 'and its streams stay behind; enable it here, or use --take-over';
+  if (!context.takesOver) return 'and its streams are not imported; enable it in this store, or use --take-over';
   try {
     const options = { emit: true, stopped: true, kurrentRules: KURRENT_SCRIPTS.has(name) };
     if (!context.dryRun) await context.client.serverProjections.create(name, script, options);
   } catch (error) {
     if (!isTaken(error)) return `was left out: ${reasonOf(error)}`;
   }
-  const loss = 'they lose their ACLs and their links to removed events, so readers cannot go on from a saved revision';
+  const loss =
+    'these streams lose their ACLs and their links to removed events, so readers cannot continue from a saved revision';
   return `builds its streams anew when you start it; ${loss}`;
 }

@@ -32,7 +32,7 @@ export interface SourceSubscription extends GroupTarget {
 const CHECKPOINTS_MAX = 1_000;
 const ADVICE = 'To avoid that, let its consumers catch up before the move.';
 const OLD_SOURCE_ADVICE =
-  'The source has no statistics for it, which need 21.10.1. Upgrade the source first, or let the consumers catch up and create the subscription anew here, at the end.';
+  'The source reports no statistics for this subscription. That requires version 21.10.1 or later. Upgrade the source first, or let the consumers catch up and then create the subscription again in this store, starting from the end.';
 
 /**
  * Reads the source, and reports doubts. The returned function needs the imported events, and finds
@@ -67,7 +67,7 @@ export async function planStart(
   }
   if (waiting !== null) {
     about.note(
-      `has no reliable checkpoint. It goes on with the events that wait in the source (${waiting}), and may repeat some.`,
+      `has no reliable checkpoint. It continues with the events that are still pending in the source (${waiting}), and may repeat some.`,
     );
     return () => afterNewest(context, source, (_, index) => index === waiting);
   }
@@ -136,7 +136,9 @@ async function planAfter(
   if (revision < 0 || source.kind === 'stream') return () => Promise.resolve(Math.max(0, revision + 1));
   const position = stream === ALL ? place : await linkedPosition(context, stream, revision);
   if (position === null)
-    about.needsAttention(`may repeat all its events, because the source has removed link ${revision}. ${ADVICE}`);
+    about.needsAttention(
+      `may repeat all its events, because the source has removed link ${revision}, which marks the subscription's position. ${ADVICE}`,
+    );
   return async () => {
     const { places } = context;
     if (position === null) return (await places.positionAfterLink(stream, revision)) ?? 0;

@@ -80,7 +80,7 @@ async function storeUsers(
   if (authenticationOff === true) {
     const first = existing.has('admin')
       ? ''
-      : ' Before that, create the user "admin" with graveyar users set, because a store with users creates none.';
+      : ' Before that, create the user "admin" with graveyar users set, because a store that already has users does not create an administrator.';
     findings.needsAttention(
       'authentication',
       `This store ignores users and ACLs, so every client may read and change everything. Start its servers with --authentication.${first}`,
@@ -148,7 +148,7 @@ async function storeUser(
   if (hasDefault && !user.disabled) {
     findings.needsAttention(
       'user',
-      `User "${name}" arrives disabled, because it has KurrentDB's default password. To use it, set a password and enable it.`,
+      `User "${name}" is imported as disabled, because it has KurrentDB's default password. To use it, set a password and enable it.`,
     );
   }
   for (const group of groups) {

@@ -112,7 +112,9 @@ it('continues only the same history', async () => {
       'd',
       Array.from({ length: 7 }, () => EVENT),
     );
-    expect(await exported(folder, flags, 9)).toContain('the store was set back, and has another event');
+    expect(await exported(folder, flags, 9)).toContain(
+      'the store was rolled back to older data, and has a different event',
+    );
   }
   const restored = await forkedService(service, 6);
   await restored.client().append('d', [EVENT]);

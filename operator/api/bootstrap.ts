@@ -74,11 +74,11 @@ export const BOOTSTRAP_RULES = [
   {
     rule: `!has(self.spec.bootstrap) || has(oldSelf.spec.bootstrap) && (!${HAS_BEGUN} || self.spec.bootstrap == oldSelf.spec.bootstrap) || ${IS_RECORDED} || ${IS_CORRECTION}`,
     message:
-      'bootstrap is immutable once the operator has begun, unless its restore fails, and cannot be added later: to start from other volumes or another backup, delete the GraveyarCluster and create it again',
+      'bootstrap is immutable once the operator has begun to create the cluster, unless the restore fails, and cannot be added later: to start from other volumes or another backup, delete the GraveyarCluster and create it again',
   },
   {
     rule: `has(self.spec.bootstrap) || !has(oldSelf.spec.bootstrap) || !${HAS_BEGUN} || ${inStatus('clusterId')} && ${inStatus('bootstrap')}`,
     message:
-      'bootstrap cannot be removed while the cluster is created from it: wait for status.clusterId and status.bootstrap',
+      'bootstrap cannot be removed while the cluster is being created from it: wait for status.clusterId and status.bootstrap to be set',
   },
 ];

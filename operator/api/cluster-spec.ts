@@ -129,7 +129,7 @@ const tls = z
         rules({
           rule: 'has(self.clientAuthoritySecretName) == has(self.operatorSecretName)',
           message:
-            'clientAuthoritySecretName and operatorSecretName must be set together: the operator is a client, too',
+            'clientAuthoritySecretName and operatorSecretName must be set together: the operator needs a client certificate, too',
         }),
       )
       .describe('Certificate that the members present to clients. You can name other Secrets later.')

@@ -83,6 +83,6 @@ export function isStandby({ spec, status }: GraveyarCluster): boolean {
  * standby would forward the writes to its primary. Both states are wanted, so neither is a failure.
  */
 export function readOnlyReason(cluster: GraveyarCluster): string | null {
-  if (cluster.spec.hibernate === true) return 'the cluster hibernates';
+  if (cluster.spec.hibernate === true) return 'the cluster is hibernating';
   return isStandby(cluster) ? 'the cluster is a standby' : null;
 }

@@ -12,7 +12,8 @@ const labels = labelMap.meta({
   maxProperties: 64,
   ...rules({
     rule: "!self.exists(key, key.startsWith('graveyar.dev/') || key in ['app.kubernetes.io/name', 'app.kubernetes.io/instance', 'app.kubernetes.io/managed-by'])",
-    message: 'labels of graveyar.dev/, and app.kubernetes.io/name, instance and managed-by, are set by the operator',
+    message:
+      'labels that begin with graveyar.dev/, and the labels name, instance and managed-by of app.kubernetes.io/, are set by the operator',
   }),
 });
 
@@ -20,7 +21,7 @@ const annotations = textMap.meta({
   maxProperties: 64,
   ...rules({
     rule: "!self.exists(key, key.startsWith('graveyar.dev/'))",
-    message: 'annotations of graveyar.dev/ are set by the operator',
+    message: 'annotations that begin with graveyar.dev/ are set by the operator',
   }),
 });
 

@@ -84,7 +84,7 @@ export const config = z
     ...rules(
       refuse(
         `!(key in ${celList(SETTING_KEYS)})`,
-        '%s is no setting of the server: write keys as in its configuration file, such as jwtIssuer for --jwt-issuer',
+        '%s is not a setting of the server: write keys as in its configuration file, such as jwtIssuer for --jwt-issuer',
       ),
       ...Object.entries(RESERVED_SETTINGS).map(([advice, keys]) =>
         refuse(`key in ${celList(keys)}`, `%s is set by the operator: ${advice}`),

@@ -55,7 +55,7 @@ export function printGrants(grants: readonly Grant[]): string {
 export function explainRefusal(refused: readonly Grant[], limit: readonly Grant[]): string {
   const most = `allows at most ${printGrants(limit)}`;
   if (!refused.some(({ actions }) => actions.includes('metadata'))) return most;
-  return `${most}; metadata can change ACLs, so read, append and delete must be allowed on its streams too`;
+  return `${most}; the action metadata can change ACLs, so read, append and delete must be allowed on the same streams too`;
 }
 
 function allows(limit: readonly Grant[], action: string, pattern: string): boolean {

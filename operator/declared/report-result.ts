@@ -62,7 +62,7 @@ function recordWarning({ recorder }: Parts, resource: UserObject, warning: SyncR
 async function reportHeld(parts: Parts, resource: UserObject, limits: CallLimits): Promise<void> {
   const { finalizers = [] } = resource.metadata ?? {};
   if (finalizers.length === 0) return;
-  const message = `the resource counts as deleted, and waits for the finalizers ${finalizers.join(', ')}`;
+  const message = `the operator has finished deleting this resource, which still waits for the finalizers ${finalizers.join(', ')}`;
   await writeStatus(parts, resource, { reason: 'Released', message, statusFields: {} }, limits);
 }
 

@@ -158,7 +158,7 @@ function refusedGrants({ cluster }: SyncContext, { user, limit }: Admitted): Syn
 }
 
 function secretTaken({ now }: SyncContext, { metadata = {} }: Secret): SyncResult {
-  const message = `Secret ${metadata.name} belongs to something else; delete it, or create the GraveyarUser with another secretName`;
+  const message = `Secret ${metadata.name} already exists and does not belong to this GraveyarUser; delete it, or create the GraveyarUser with another secretName`;
   // After a GraveyarUser is renamed, Kubernetes deletes the Secret of its predecessor.
   const mayPass = metadata.ownerReferences?.some(({ kind }) => kind === USER_KIND) === true;
   return { reason: 'SecretTaken', message, ...(mayPass && { stalls: 'never', dueAt: now + PREDECESSOR_MILLIS }) };

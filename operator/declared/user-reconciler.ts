@@ -121,7 +121,7 @@ export class UserReconciler {
       const hasUsers = own.length > 0 || typeof progress?.hash === 'string';
       if (hasUsers) observer.acted('sync-users', 'failed');
       logger[hasUsers ? 'warn' : 'debug']('cannot reconcile the users of the cluster', { cluster: key, error });
-      const message = `nothing is saved, renewed or revoked in GraveyarCluster ${key} now: ${errorMessage(error)}`;
+      const message = `the operator cannot save users or objects, or renew or revoke tokens, in GraveyarCluster ${key} now: ${errorMessage(error)}`;
       for (const user of own) if (!results.has(user)) results.set(user, { reason: 'ClusterUnavailable', message });
     }
     const isOutdated = await this.#isPolicyOutdated(objects, results, limits()).catch((error: unknown) => {
@@ -175,7 +175,7 @@ export class UserReconciler {
     const progress = this.#progressOf(key, cluster);
     progress.pendingSince = pendingSince(progress, wanted, now);
     this.#progress.set(key, progress);
-    if (isPaused(cluster)) throw new Error('it is paused');
+    if (isPaused(cluster)) throw new Error('the cluster is paused');
     if (own.length > 0) source.invalidate(cluster);
     const { tls, authority } = await this.#clientTls(cluster, pods, limits());
     const versions = [cluster, ...own].map(({ metadata }) => [metadata?.uid, metadata?.generation].join()).sort();

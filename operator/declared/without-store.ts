@@ -22,7 +22,7 @@ export async function inactiveResult(sync: SyncContext, resource: UserObject, re
     return { reason: 'Released', message: 'the object was kept, because only the primary can delete it' };
   const inactive = {
     reason: 'ClusterInactive',
-    message: `nothing is saved, renewed or revoked while ${readOnly}`,
+    message: `the operator does not save users or objects, or renew or revoke tokens, while ${readOnly}`,
   } as const;
   if (isDeleted || isPaused(cluster)) return inactive;
   return (resource.kind === USER_KIND ? await prepareUser(sync, resource) : checkObject(sync, resource)) ?? inactive;

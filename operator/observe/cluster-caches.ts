@@ -104,7 +104,7 @@ export class ClusterCaches {
     const waiting = this.#listWatches.filter(({ isSynced }) => !isSynced);
     const [first] = waiting;
     if (first === undefined) return null;
-    return `waiting for ${waiting.length} lists${first.lastError === null ? '' : `: ${first.lastError}`}`;
+    return `waiting for ${waiting.length} lists of resources from the API server${first.lastError === null ? '' : `: ${first.lastError}`}`;
   }
 
   /** Keys of all clusters. */

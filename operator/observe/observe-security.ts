@@ -44,7 +44,7 @@ export function observeSecurity(
     lacks && recorded !== undefined
       ? { tls: recorded, error: null }
       : nextTls({ recorded, wanted, found: authorities, isRolledOut: isRolledOut(cluster, objects), now });
-  const message = `members keep their certificates: ${next.error ?? ''}`;
+  const message = `members keep their current certificates: ${next.error ?? ''}`;
   const usesTls = Object.keys(wanted).length > 0;
   return {
     hasNewAuthority: hasNewAuthority(cluster, secrets, next.tls),
@@ -80,7 +80,7 @@ function problemWithSecrets(
         which === 'certificate'
           ? 'name it in spec.tls.client and spec.tls.peers'
           : `run "kubectl label secret ${names[which]} ${LABEL.cluster}=${name}"`;
-      return `Secret ${names[which]} was neither made by the operator nor given to it: to use it, ${give}; otherwise delete it, or choose another name for the cluster`;
+      return `Secret ${names[which]} already exists, but the operator did not create it and has not been told to use it: to use it, ${give}; otherwise delete it, or choose another name for the cluster`;
     });
   if (conflicts.length > 0) return { reason: 'SecretConflict', message: conflicts.join('. '), persistent: true };
   if (secrets.passwordError === null) return null;

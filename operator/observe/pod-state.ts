@@ -86,7 +86,7 @@ function terminatingState({ metadata = {}, spec }: Pod, now: number): Pick<State
     finalizers.length > 0
       ? `Check the controllers of its finalizers: ${finalizers.join(', ')}`
       : `Its volume or its node ${spec?.nodeName ?? ''} may hang. Repair or shut down that node. If the pod stays, run "kubectl delete pod ${name} --namespace ${namespace} --force"`;
-  return { stuckTerminating: `pod ${name} does not end, although its grace period is over. ${remedy}` };
+  return { stuckTerminating: `pod ${name} is still terminating, although its grace period is over. ${remedy}` };
 }
 
 function ownStateOf({ spec, status = {} }: Pod, now: number): State {

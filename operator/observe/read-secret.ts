@@ -25,7 +25,7 @@ export async function readSecret(api: KubernetesApi, ref: ObjectRef, limits: Cal
   } catch (cause) {
     const what = errorMessage(cause);
     const remedy = isApiError(cause, 'FORBIDDEN')
-      ? ". The values rbac.secrets and rbac.secretNames of the operator's chart give it the right"
+      ? ". To let the operator read this Secret, set rbac.secrets or rbac.secretNames in the operator's chart"
       : '';
     throw new SecretUnreadable(`Secret ${keyOf(ref)} cannot be read: ${what}${remedy}`, { cause });
   }

@@ -64,11 +64,12 @@ function archiveCondition(archive: ObservedArchive | undefined): ConditionState 
   const gaps = lost.length === 0 ? '' : `. Not restorable: ${lost.join(', ')}`;
   if (error !== null) return { status: 'False', reason: 'ArchivingFails', message: error + gaps };
   if (oldestUnarchivedMillis > BEHIND_MILLIS) {
-    const state = catchingUp === undefined ? 'lacks events older than a minute' : `is catching up (${catchingUp})`;
+    const state =
+      catchingUp === undefined ? 'is more than a minute behind the store' : `is catching up (${catchingUp})`;
     return { status: 'False', reason: 'ArchiveBehind', message: `${target} ${state}${gaps}` };
   }
   if (window === null && oldestUnarchivedMillis > 0) {
-    return { status: 'False', reason: 'NotStarted', message: `${target} has no restorable moment yet` };
+    return { status: 'False', reason: 'NotStarted', message: `${target} has no restorable point in time yet` };
   }
   return { status: 'True', reason: 'ArchiveCurrent', message: `the leader archives to ${target}${gaps}` };
 }

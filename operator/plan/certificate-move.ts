@@ -88,9 +88,10 @@ function advanceMove(facts: MoveFacts, recorded: NextTls['tls'], isBroken: boole
 /** Returns what is left to do for the certificates of the spec, or null if nothing is left. */
 export function describeMove(recorded: TlsStatus | undefined, { tls, error }: NextTls): string | null {
   if (error !== null) return 'waiting for the Secrets that spec.tls names';
-  if (tls.move?.phase === 'Trusting') return 'members and clients learn the new authority (status.tls.move)';
+  if (tls.move?.phase === 'Trusting')
+    return 'distributing the new certificate authority to members and clients (see status.tls.move)';
   const isSame = recorded === undefined || isEqual(recorded, tls);
-  return isSame && tls.move === undefined ? null : 'members switch to the new certificates';
+  return isSame && tls.move === undefined ? null : 'members are switching to the new certificates';
 }
 
 function foundIn({ found }: MoveFacts, secrets: TlsSecrets): FoundAuthorities[] {

@@ -77,7 +77,7 @@ function available(state: ReconcileState, view: ClusterView | null): ConditionSt
     }
     const withRoom = voters.filter(({ disk }) => disk === null || disk.level === 'ample').length;
     if (withRoom < majority(voters.length)) {
-      const message = `only ${withRoom} of ${voters.length} voters have room on their disks; reads and deletions go on`;
+      const message = `only ${withRoom} of ${voters.length} voters have free disk space, so appends are refused; reads and deletions still work`;
       return { status: 'False', reason: 'DiskFull', message };
     }
     const healthy = voters.filter((voter) => voter.healthy).length;

@@ -146,12 +146,13 @@ export function stuckReason(cause: string, instance: Instance | undefined): stri
 
 /** Why the member does not answer or is not healthy, in one phrase. */
 export function unavailableReason(instance: Instance | undefined): string {
-  if (instance === undefined) return 'Kubernetes has no object of it';
+  if (instance === undefined) return 'it has no StatefulSet, pod or volume claim';
   const { statefulSet, pod, claim } = instance;
   if (claim?.phase === 'Lost') return 'its volume is lost';
   if (pod === null) return statefulSet?.podError ?? 'it has no pod';
   if (claim?.pendingError !== undefined) return claim.pendingError.message;
-  if (pod.deleting) return pod.stuckTerminating === undefined ? 'its pod is being deleted' : 'its pod does not end';
+  if (pod.deleting)
+    return pod.stuckTerminating === undefined ? 'its pod is being deleted' : 'its pod is stuck terminating';
   if (pod.error !== null) return `its pod does not run: ${pod.error}`;
   if (pod.state === 'unscheduled') return 'its pod is not scheduled';
   if (pod.state === 'starting') return 'its pod is starting';

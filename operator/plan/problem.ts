@@ -135,7 +135,7 @@ function lostBeforeAdoption(state: ReconcileState): Problem | null {
   return {
     reason: 'DataLost',
     persistent: true,
-    message: `all volumes are empty, but a member has reported data before. ${RESTORE_ADVICE}`,
+    message: `all volumes are empty, but a member has reported earlier that it had data. ${RESTORE_ADVICE}`,
   };
 }
 
@@ -222,7 +222,7 @@ function fullDisks({ observed }: ReconcileState, { voters, learners }: ClusterVi
   });
   if (full.length === 0) return [];
   const remedy = observed.resource.bytesMax
-    ? 'Unless the volumes are growing, see the condition Warning'
+    ? 'If the volumes are not growing, see the condition Warning for the cause'
     : 'Increase spec.storage.size';
   const message = `disks are full: ${full.join('; ')}. ${remedy}, or delete streams`;
   return [{ reason: 'DiskFull', message }];
@@ -259,7 +259,7 @@ function manualRepairAdvice(quarantined: readonly ViewedMember[]): string {
   const kept = quarantined.filter(({ quarantine }) => quarantine !== null && !isReplaceable(quarantine));
   if (kept.length === 0) return '';
   const names = kept.map(({ name }) => name).join(', ');
-  return `. The operator does not replace ${names}, which may have events that the others lack: export them, then run "graveyar cluster rejoin"`;
+  return `. The operator does not replace ${names}, which may have events that the others lack: export those events, then run "graveyar cluster rejoin"`;
 }
 
 /**

@@ -40,7 +40,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if .Values.serviceAccount.create -}}
 {{- default (include "graveyar-db-operator.fullname" .) .Values.serviceAccount.name -}}
 {{- else if and .Values.rbac.create (not .Values.serviceAccount.name) -}}
-{{- fail (printf "serviceAccount.create=false requires serviceAccount.name: otherwise the account default of the namespace %s would get the operator's rights, and with it every pod that uses this account. Name one, or set rbac.create=false" .Release.Namespace) -}}
+{{- fail (printf "serviceAccount.create=false requires serviceAccount.name: otherwise the service account \"default\" of the namespace %s would get the operator's rights, and so would every pod that uses it. Set serviceAccount.name, or set rbac.create=false" .Release.Namespace) -}}
 {{- else -}}
 {{- default "default" .Values.serviceAccount.name -}}
 {{- end -}}

@@ -64,7 +64,7 @@ graveyar.dev/cluster: {{ include "graveyar-db.cluster" . | quote }}
 {{- define "graveyar-db.client-secret" -}}
 {{- with (.Values.tls).client -}}
 {{- if .clientAuthoritySecretName -}}
-{{- required "tls.client.clientAuthoritySecretName requires tls.client.operatorSecretName: the operator is a client, too" (default .operatorSecretName $.Values.test.secretName) -}}
+{{- required "tls.client.clientAuthoritySecretName requires tls.client.operatorSecretName: the operator needs a client certificate, too" (default .operatorSecretName $.Values.test.secretName) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -3,7 +3,7 @@
 {{- if or .Values.standbyHost (include "graveyar-db.follows" .) }}
 {{- $otherSite = .Values.networkPolicy.otherSite }}
 {{- if not $otherSite }}
-{{- fail "standby and standbyHost need networkPolicy.otherSite: without it, the policy keeps the other site away from the peer port" }}
+{{- fail "standby and standbyHost need networkPolicy.otherSite: without it, the network policy blocks connections from the other site to the peer port" }}
 {{- end }}
 {{- end }}
 apiVersion: networking.k8s.io/v1

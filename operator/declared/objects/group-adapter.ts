@@ -24,7 +24,8 @@ export const groupAdapter: Adapter<Spec> = {
   noun: 'consumer group',
   missingRight: ({ source }, _, rules) =>
     missingGrant(rules, 'group-admin', source.stream ?? `${source.streamPrefix ?? ''}*`),
-  lossOf: () => 'another source or dueAt, or adding or removing a delay, discards its progress and its parked events',
+  lossOf: () =>
+    'changing its source or dueAt, or adding or removing a delay, discards its progress and its parked events',
   secretName: ({ webhook }) => webhook?.secretName,
   find: ({ client, name, call }) =>
     client.groups.get(name, call()).then(storedObjectOf, (error: unknown) => {

@@ -16,7 +16,7 @@ export const indexAdapter: Adapter<z.output<typeof INDEX_RESOURCE.spec>> = {
   needsAdministrator: true,
   missingRight: (_, name, rules) =>
     rules.some(({ indexes = [] }) => indexes.some((pattern) => matches(pattern, name))) ? null : `"${name}" in indexes`,
-  lossOf: () => 'another field or other types drop the index, and searches are slow until it is built again',
+  lossOf: () => 'changing its field or its event types drops the index, and searches are slow until it is built again',
   async find({ client, name, call }) {
     const { indexes, end } = await client.indexes.list(call());
     const index = indexes.find((one) => one.name === name);

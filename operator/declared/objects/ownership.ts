@@ -64,7 +64,10 @@ export class OwnershipRecords {
       try {
         this.#byRole.set(name, ownership.parse(JSON.parse(grants[0]?.streams ?? '')));
       } catch (cause) {
-        throw new Error(`the operator cannot read its role ${name}; remove that role`, { cause });
+        throw new Error(
+          `the operator cannot parse the role ${name}, in which it records the owner of a declared object; remove that role from the store`,
+          { cause },
+        );
       }
     }
   }
@@ -85,7 +88,7 @@ export class OwnershipRecords {
       throw invalid(
         'spec.cluster',
         'has too many declared objects',
-        `at most ${OWNERSHIP_RECORDS_MAX}, with the retained objects`,
+        `at most ${OWNERSHIP_RECORDS_MAX}, including objects that were kept after their resource was deleted`,
       );
     }
     await this.#access.setRole(ownershipRole(wanted), [{ actions: [], streams: JSON.stringify(wanted) }], this.#call());

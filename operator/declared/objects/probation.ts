@@ -36,7 +36,8 @@ export function problemOf(
   if (problem !== null || probation === undefined || work === undefined) return problem;
   if (work.hasAccepted === true || work.handled > probation.handled) return null;
   if ((progress.parked ?? 0) > probation.parked) {
-    const message = 'the receiver has refused its first events; correct it, and replay or discard the parked events';
+    const message =
+      'the receiver of the webhook has refused its first events; fix the receiver, and replay or discard the parked events';
     return { reason: 'ReceiverUnavailable', message };
   }
   const isAdvancing = work.isAtEvent !== true && work.position > probation.position;

@@ -15,7 +15,7 @@ export const projectionAdapter: Adapter<Spec> = {
   noun: 'server projection',
   missingRight: (_, name, rules) => missingGrant(rules, 'projection-admin', name),
   lossOf: ({ keepStates }) =>
-    keepStates ? null : 'without spec.keepStates, another script erases its states and its emitted events',
+    keepStates ? null : 'without spec.keepStates, changing its script erases its states and its emitted events',
   find: ({ client, name, call }) =>
     client.serverProjections.get(name, call()).then(storedObjectOf, (error: unknown) => {
       if (error instanceof GraveyarError && error.code === 'PROJECTION_NOT_FOUND') return null;
@@ -73,6 +73,6 @@ function problemOf({ name, status, error, fault }: ServerProjection): StoredObje
   if (error === null) return { reason: 'InProgress', message: `the projection is ${status}` };
   if (fault === null) return { reason: 'NotRunning', message: error };
   // The script's error may quote an event, and no erasure reaches the status of a resource.
-  const message = `the script fails at position ${fault.position}; "graveyar projections show" has the error of ${name}`;
+  const message = `the script fails at position ${fault.position}; run "graveyar projections show ${name}" to see the error`;
   return { reason: 'NotRunning', message, stalls: 'at-once' };
 }

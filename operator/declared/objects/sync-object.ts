@@ -60,7 +60,7 @@ export async function syncObject(
   const loss = found.hasBasisOf(spec) ? null : adapter.lossOf(spec);
   const used = sync.ownerships.of(key)?.allowReset ?? 0;
   if (loss !== null && spec.allowReset <= used) {
-    const message = `${titleOf(declared)} stays as it is, because ${loss}; to consent, set spec.allowReset to ${used + 1}`;
+    const message = `${titleOf(declared)} was not changed, because ${loss}; to accept that loss, set spec.allowReset to ${used + 1}`;
     return { reason: 'ResetRequired', message, statusFields: found.progress };
   }
   return save(sync, declared, account, found, loss === null ? 'update' : 'reset');
@@ -74,7 +74,7 @@ export async function deleteObject(sync: ObjectSyncContext, declared: Declared):
   const { adapter, key } = declared;
   const released = (what: string): SyncResult => ({ reason: 'Released', message: `${titleOf(declared)} ${what}` });
   const saved = ownRecord(sync, declared)?.saved ?? null;
-  if (saved === null) return released('was left alone, because this resource has not saved it');
+  if (saved === null) return released('was not deleted, because this resource has never saved it in the store');
   const successor = sync.successorOf(key);
   if (successor !== undefined) return released(`was kept for ${key.kind} ${successor}, which adopts it`);
   const refusal = missingAccess(sync, declared);
@@ -184,7 +184,7 @@ function conflictOf(sync: ObjectSyncContext, declared: Declared, found: StoredOb
   const namespaces = [key.namespace, ...rules.flatMap(({ formerNamespaces = [] }) => formerNamespaces)];
   if (![namespaceOf(declared, found), (record ?? key).namespace].every((one) => namespaces.includes(one))) {
     return taken(
-      `belongs to another namespace; to go on from its progress, have that namespace added to formerNamespaces in ${policyOf(sync.cluster)}; for a separate object, choose another name`,
+      `belongs to another namespace; to take it over with its progress, have that namespace added to formerNamespaces in ${policyOf(sync.cluster)}; for a separate object, choose another name`,
     );
   }
   const isUnchanged = found.hasBasisOf(spec) || record?.saved?.basis === hashOf(found.basis);
@@ -194,7 +194,7 @@ function conflictOf(sync: ObjectSyncContext, declared: Declared, found: StoredOb
     const owner = `belongs to ${key.kind} ${other.resource} in ${other.namespace}`;
     return mayHave ? { ...taken(`${owner}, until that resource is deleted`), reason: 'InProgress' } : taken(owner);
   }
-  const origin = other === null ? 'made or changed by somebody else' : `left by ${key.kind} ${other.resource}`;
+  const origin = other === null ? 'made or changed by somebody else' : `left behind by ${key.kind} ${other.resource}`;
   return mayHave ? null : taken(`was ${origin}; set spec.adopt to take it over`);
 }
 

@@ -44,12 +44,12 @@ export function prepareFork(state: ReconcileState): BootstrapResult {
   // A kept volume may be in another zone than the source.
   const forkMember = freeName(name, new Set([...copies, ...instances.keys()]));
   if (forkMember === null) {
-    const message = `volume claims have all member numbers up to ${MEMBER_NUMBER_MAX}: delete an empty one`;
+    const message = `all member numbers up to ${MEMBER_NUMBER_MAX} are taken by existing volume claims: delete a claim whose volume is empty`;
     return blocked([{ severity: 'refusal', message }]);
   }
   const { claim = null, skipped = [] } = choice ?? {};
   const creating = `creating ${forkMember} from ${claim ?? 'the backup'}`;
-  const without = `, without ${skipped.join(', ')}, which no node can mount: the other volumes are of a majority`;
+  const without = `, without ${skipped.join(', ')}, which no node can mount: the other volumes belong to a majority of the voters`;
   const event =
     skipped.length === 0
       ? ({ type: 'Normal', reason: 'ChoseSource', message: creating } as const)
@@ -105,7 +105,7 @@ function blockerIn(observed: Observed, instance: Instance): Blocker | null {
 }
 
 function occupied(claim: string, finding: string): Blocker {
-  const ways = `To continue with its data, remove spec.bootstrap, or name it in spec.bootstrap.fromVolumes. To give up its data, delete the claim`;
+  const ways = `To continue with its data, remove spec.bootstrap, or name the claim in spec.bootstrap.fromVolumes. To give up its data, delete the claim`;
   return { severity: 'refusal', message: `spec.bootstrap is refused, because ${claim} ${finding}. ${ways}` };
 }
 

@@ -23,7 +23,7 @@ const UNUSABLE: ReadonlySet<string> = new Set(['damaged', 'unreadable', 'diverge
 export function quorumLost(state: ReconcileState, clusterId: string): Problem {
   const reason = 'QuorumLost';
   const all = [...state.instances.values()];
-  if (all.length === 0) return { reason, message: 'no leader, and Kubernetes has no object of any member' };
+  if (all.length === 0) return { reason, message: 'no leader, and no member has a StatefulSet, pod or volume claim' };
   const how = unavailableReasons(all);
   const message = `no leader, so the cluster accepts no appends. ${how}${advice(state, clusterId)}`;
   return { reason, message, persistent: all.some(isFailing) || lacksVolumes(state, clusterId) };
@@ -102,7 +102,7 @@ function advice(state: ReconcileState, clusterId: string): string {
   // Every restart of a single member looks like this.
   if (!isFinal && survivors.length === 0) return '';
   const premise = isFinal
-    ? `. No majority can return without the lost volumes of ${lost}`
+    ? `. The cluster cannot regain a majority without the lost volumes of ${lost}`
     : '. Wait for the members, unless their data is lost for good';
   return `${premise}. ${survivors.length === 0 ? RESTORE_ADVICE : recovery(survivors)}`;
 }
@@ -111,7 +111,7 @@ function recovery(survivors: readonly Instance[]): string {
   const claimsOf = (instances: readonly Instance[]): string => instances.map(({ name }) => claimName(name)).join(', ');
   const terminating = survivors.filter(({ claim }) => claim?.deleting === true);
   if (terminating.length > 0) {
-    return `Copy the data of ${claimsOf(terminating)} now: the claim is being deleted, and goes with its pod. ${RESTORE_ADVICE}`;
+    return `Copy the data of ${claimsOf(terminating)} now: the claim is being deleted, and the volume will be lost when its pod ends. ${RESTORE_ADVICE}`;
   }
   if (survivors.some(({ claim }) => claim?.ownedByCluster === true || claim?.ownedByStatefulSet === true)) {
     return `To recover with spec.bootstrap.fromVolumes, first set spec.storage.whenDeleted to Retain, and read this message again: deleting the GraveyarCluster now would delete ${claimsOf(survivors)}`;

@@ -54,7 +54,7 @@ export const reconcileStandby: Subreconciler = ({ observed, view }) => {
 function addingAdvice(observed: Observed, failure: ObservedFailure): string {
   if (failure.subcode === 'HANDSHAKE_FAILED') return `If the sites have different CAs, ${trustAdvice(observed)}`;
   return failure.subcode === 'OTHER_CLUSTER'
-    ? "The standby may have the last copy of that cluster: to keep its events, promote it. To give them up, delete the standby's volume claim and then its pod"
+    ? "The standby may have the last copy of that cluster: to keep its events, promote the standby. To discard the events, delete the standby's volume claim and then its pod"
     : 'Check that the standby runs, and that this site reaches it';
 }
 
@@ -74,12 +74,16 @@ function replicatingOf(observed: Observed, view: ClusterView | null, host: strin
   const condition = (status: ConditionState['status'], reason: string, finding: string): ConditionState => {
     return { status, reason, message: `the standby at ${host} ${finding}` };
   };
-  if (view === null) return condition('Unknown', 'NoLeader', 'is only known to a leader');
+  if (view === null) return condition('Unknown', 'NoLeader', 'has an unknown state, because no leader is confirmed');
   const standby = remoteLearners(observed, view).find((learner) => isAt(host, learner));
   if (standby === undefined) return condition('False', 'StandbyMissing', 'has not been added');
   if (standby.peerAddress !== `${host}:${PORTS.peers}`) {
     const advice = 'correct spec.standbyHost, or remove it to drop that learner';
-    return condition('False', 'StandbyElsewhere', `is known as ${standby.peerAddress ?? ''}: ${advice}`);
+    return condition(
+      'False',
+      'StandbyElsewhere',
+      `is registered in the cluster with the address ${standby.peerAddress ?? ''}: ${advice}`,
+    );
   }
   const refused = handshakeFailure(observed, [standby]);
   if (refused !== null) return refused;

@@ -19,10 +19,10 @@ import { stopMember } from '../steps/hibernation.ts';
 /** Returns null if the standby can be promoted. */
 export function promotionRefusal({ name, claim, answer }: Instance, record: StandbyStatus | undefined): Problem | null {
   const refuse = (cause: string): Problem => {
-    const message = `the standby is not promoted, because ${cause}. Remove standby.promote to go on following. To start with whatever the volume holds, set storage.whenDeleted to Retain, and create the GraveyarCluster again with ${claimName(name)} in bootstrap.fromVolumes`;
+    const message = `the standby is not promoted, because ${cause}. Remove standby.promote to keep following the primary. To start with whatever the volume holds, set storage.whenDeleted to Retain, and create the GraveyarCluster again with ${claimName(name)} in bootstrap.fromVolumes`;
     return { reason: 'PromotionRefused', message, persistent: true };
   };
-  if (record === undefined) return refuse('this object has had standby.promote from the beginning');
+  if (record === undefined) return refuse('this GraveyarCluster was created with standby.promote already set');
   if (record.completeUntil === undefined) return refuse('the operator has never seen its volume catch up');
   if (claim?.phase !== 'Bound' || claim.deleting) return refuse('its volume is lost or being deleted');
   const quarantine = answer.kind === 'member' ? answer.quarantine : null;

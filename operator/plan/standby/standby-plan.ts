@@ -154,7 +154,7 @@ function isSettingUp(instance: Instance, record: StandbyStatus | undefined): boo
 }
 
 function refuseBeside(claims: readonly string[]): Decision {
-  const message = `a standby does not start beside volumes that may hold a cluster: ${claims.join(', ')}. To continue with their data, create the GraveyarCluster again without spec.standby. To give up their data, delete the claims`;
+  const message = `the standby does not start, because existing volumes may hold the data of a cluster: ${claims.join(', ')}. To continue with their data, create the GraveyarCluster again without spec.standby. To give up their data, delete the claims`;
   const problem: Problem = { reason: 'StandbyRefused', message, persistent: true };
   return { ...block('Starting', message), problem };
 }
@@ -172,7 +172,7 @@ function keepRunning(state: ReconcileState, instance: Instance): Decision | null
         'Starting',
         releaseClaim(state.observed, instance, pod),
         'RestartingMember',
-        `restarting ${member} for a new claim`,
+        `restarting ${member}, so that it gets a new volume claim`,
       );
     }
     // The volume may be the last copy of the store, so only a person gives it up.
@@ -215,13 +215,13 @@ function replicatingOf(observed: Observed, instance: Instance): ConditionState {
   const no = (reason: string, message: string): ConditionState => ({ status: 'False', reason, message });
   const cause = `${name}: ${unavailableReason(instance)}`;
   if (answer.kind === 'unreachable') return { status: 'Unknown', reason: 'StandbyUnreachable', message: cause };
-  const add = `set the primary's spec.standbyHost to ${resource.standby?.host ?? ''}; if it has that value from an earlier volume, remove it first`;
+  const add = `set the primary's spec.standbyHost to ${resource.standby?.host ?? ''}; if the field still has that value from an earlier volume of the standby, remove the field first`;
   if (answer.kind === 'waiting') {
     const isAdded = (answer.snapshot ?? answer.stuck) !== undefined;
     return isAdded ? no('StandbyBehind', cause) : no('AwaitingPrimary', `${name} is empty: ${add}`);
   }
   if (answer.role === 'removed' || answer.quarantine !== null) {
-    const finding = answer.role === 'removed' ? `the primary has dropped ${name}` : cause;
+    const finding = answer.role === 'removed' ? `the primary has removed ${name} from its cluster` : cause;
     const renew = `delete the claim ${claimName(name)} and the pod ${podName(name)}`;
     return no('StandbyUnusable', `${finding}. If the primary is healthy, ${renew}, and ${add}`);
   }

@@ -88,7 +88,7 @@ function chooseBootstrapMember({ observed }: ReconcileState, all: readonly Insta
     );
   }
   if (isFormed(observed.resource.status)) {
-    return withoutPatch(block('Adopting', 'all volumes are empty, but a member has reported data before'));
+    return withoutPatch(block('Adopting', 'all volumes are empty, but a member has reported earlier that it had data'));
   }
   const hidden = hiddenClaims(observed);
   if (hidden.length > 0) {

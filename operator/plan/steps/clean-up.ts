@@ -31,7 +31,7 @@ function discard({ view, rules }: StateWithLeader, instance: Instance): Decision
   const { name, claim, statefulSet, pod } = instance;
   if (claim !== null && !claim.deleting) {
     if (mayHaveUniqueEvents(instance)) {
-      const advice = 'export them, then delete its volume claim';
+      const advice = 'export those events, then delete its volume claim';
       return wait('CleaningUp', `${name} is not needed, but may have events that the others lack: ${advice}`);
     }
     if (!rules.mayDeleteVolume(view, instance)) {

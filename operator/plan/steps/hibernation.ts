@@ -38,7 +38,7 @@ export function stopMember(
   if (statefulSet === null && pod === null) return null;
   const isRemoved = hadMembers(status.members) && status.members?.some(({ name }) => name === member) === false;
   if (losesVolumeWithPod(instance) && pod?.deleting === false && !isRemoved) {
-    const message = `${member} keeps running, because its claim is being deleted, and the volume would go with the pod. To give up that volume, delete the pod`;
+    const message = `${member} keeps running, because its claim is being deleted, and the volume would be lost with the pod. To give up that volume, delete the pod`;
     return { ...block(progress, message), problem: { reason: 'VolumeBeingDeleted', message, persistent: true } };
   }
   if (statefulSet?.deleting === false) {

@@ -70,7 +70,7 @@ function promote(state: StateWithLeader, learner: ViewedMember): Decision {
   }
   const { name: member, id: memberId } = learner;
   const step = { kind: 'promote', leader: view.leader.name, member, memberId } as const;
-  return doStep('ScalingUp', step, 'PromotingMember', `promoting ${member} (${memberId}) to voter ${voters}`);
+  return doStep('ScalingUp', step, 'PromotingMember', `promoting ${member} (${memberId}) to voter number ${voters}`);
 }
 
 function replace({ view, rules }: StateWithLeader, old: ViewedMember, learner: ViewedMember): Decision {

@@ -117,9 +117,10 @@ export const replaceLost: Subreconciler = (state) => {
     if (instance?.answer.kind !== 'waiting' || instance.answer.memberId === id) continue;
     if (instance.claim === null || instance.claim.deleting || instance.pod === null || instance.pod.deleting) continue;
     const { memberId } = instance.answer;
-    const what = `${name} lost the volume of ${id} and has an empty one (${memberId})`;
+    const what = `${name} lost its volume (member id ${id}) and has an empty one (member id ${memberId})`;
     if (!rules.mayAddLearner(view)) return wait('ReplacingMember', `${what}; waiting for the current learner`);
-    if (awaitsRoom(state, instance.claim)) return wait('ReplacingMember', `${what}; waiting for it to grow`);
+    if (awaitsRoom(state, instance.claim))
+      return wait('ReplacingMember', `${what}; waiting for the new volume to grow`);
     const step = { kind: 'add-learner', leader: view.leader.name, member: name, memberId } as const;
     return doStep('ReplacingMember', step, 'AddingMember', `${what}; adding it as a learner`);
   }

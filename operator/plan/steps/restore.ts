@@ -47,7 +47,7 @@ function discard({ name: member, statefulSet, pod, claim }: Instance): Decision 
   const message = `discarding the failed restore of ${member}, because bootstrap.fromBackup has changed`;
   const mayHaveStore = pod === null ? claim?.deleting === false : !pod.deleting && pod.restoreFailed !== true;
   if (mayHaveStore) {
-    const doubt = `bootstrap.fromBackup has changed, but the earlier restore may succeed: wait for it, take the change back, or delete the StatefulSet ${member} and the claim ${claimName(member)}`;
+    const doubt = `bootstrap.fromBackup has changed, but the earlier restore may succeed: wait for that restore, revert the change, or delete the StatefulSet ${member} and the claim ${claimName(member)}`;
     return { ...block('Bootstrapping', doubt), problem: { reason: 'BootstrapWaits', message: doubt } };
   }
   if (claim?.deleting === false) {

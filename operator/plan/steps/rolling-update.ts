@@ -102,7 +102,10 @@ export function updateInOutage(state: ReconcileState, clusterId: string): Decisi
   if (withLowMemory(state).some((pod) => pod.state === 'failing' || pod.lastTermination !== undefined)) return null;
   const available = resource.status.conditions?.find(({ type }) => type === 'Available');
   if (available?.status !== 'False' || Date.parse(now) - Date.parse(available.lastTransitionTime) < OUTAGE_MILLIS) {
-    return wait('RollingUpdate', `updating ${next.name} once no member has served for ${OUTAGE_MILLIS / 1000} seconds`);
+    return wait(
+      'RollingUpdate',
+      `updating ${next.name} once the cluster has been unavailable for ${OUTAGE_MILLIS / 1000} seconds`,
+    );
   }
   const awaited = awaitedInOutage(all, templateHash);
   if (awaited === undefined) return updateNext(state, next);
@@ -162,7 +165,7 @@ function updateVoter(state: StateWithLeader, voter: ViewedMember, instance: Inst
 }
 
 function keepVolume({ name }: Instance): Decision {
-  const why = 'it holds the only volume, which is being deleted and would go with its pod';
+  const why = 'it holds the only volume, which is being deleted and would be lost with its pod';
   return wait('RollingUpdate', `not restarting ${name}: ${why}; another member replaces it first`);
 }
 
@@ -196,7 +199,8 @@ export const updateHealthy: Subreconciler = (state) => {
 function restartBlocker(state: StateWithLeader): string | null {
   const { observed, view } = state;
   const { length } = view.voters;
-  if (length === 1 && observed.resource.replicas > 1) return 'the only member is updated once there are others';
+  if (length === 1 && observed.resource.replicas > 1)
+    return 'the only member is updated after more members have been added';
   if (length % 2 === 0) return 'scaling to an odd number of voters comes first';
   const unhealthy = view.voters.find(({ healthy }) => !healthy);
   if (unhealthy !== undefined) return `waiting for ${unhealthy.name}: ${unhealthyReason(unhealthy)}`;

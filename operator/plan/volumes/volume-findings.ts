@@ -18,7 +18,7 @@ const STUCK = 'VolumeExpansionStuck';
 /** The API server's own words already name the claim. */
 const REQUEST_LINE = /^PATCH \S+ /;
 const OVERDUE =
-  'the expansion has not ended for ten minutes; read the events of its claim, and if the driver expands only unused volumes, set spec.hibernate until it has';
+  'the expansion has not finished after ten minutes; read the events of the volume claim, and if the storage driver expands only unused volumes, set spec.hibernate until the expansion has finished';
 
 /** Returns the stuck expansions that degrade the cluster, or null. */
 export function expansionStuck(state: ReconcileState, view: ClusterView | null): Problem | null {
@@ -50,9 +50,11 @@ export function volumeWarnings(state: ReconcileState): Problem[] {
   const atMaximum = all.filter(({ claim }) => bytesMax > 0 && claim.capacityBytes >= bytesMax);
   const low = lowVolumes(state);
   const follows = low.every((one) => one.answer.kind === 'unreachable' || followsClaim(one));
-  const obstacle = follows ? '' : '; growth waits until the server reports a file system of the size of its claim';
+  const obstacle = follows
+    ? ''
+    : '; the volume cannot grow further until the server reports that its file system has reached the size of the claim';
   const advice = bytesMax === 0 ? '; raise spec.storage.size, or set spec.storage.sizeMax' : obstacle;
-  const refused = `the next step of growth would fail: ${growthRefusal?.replace(REQUEST_LINE, '')}. Remove the cause, or lower spec.storage.sizeMax`;
+  const refused = `the next automatic expansion of the volumes would fail: ${growthRefusal?.replace(REQUEST_LINE, '')}. Remove the cause, or lower spec.storage.sizeMax`;
   return [
     ...(growthRefusal === null ? [] : [{ reason: 'VolumeCannotGrow', message: refused }]),
     ...stuck.map(({ text }) => ({ reason: STUCK, message: text })),

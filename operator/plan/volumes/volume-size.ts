@@ -124,7 +124,12 @@ export function recreateOversized({ observed, instances }: ReconcileState): Deci
     }
     if (claim === null) continue;
     const step = { kind: 'delete-claim', member: name, claimUid: claim.uid } as const;
-    return doStep('GrowingVolumes', step, 'DeletingVolume', `recreating the pending volume claim of ${name}, smaller`);
+    return doStep(
+      'GrowingVolumes',
+      step,
+      'DeletingVolume',
+      `recreating the pending volume claim of ${name} with a smaller size`,
+    );
   }
   return null;
 }

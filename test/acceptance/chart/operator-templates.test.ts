@@ -160,7 +160,7 @@ describe('the operator', () => {
     const noAccount = { serviceAccount: { create: false } };
     for (const watchNamespaces of [[], ['a']])
       await expect(helm.template(CHART.operator, { ...noAccount, watchNamespaces })).rejects.toThrow(
-        /requires serviceAccount\.name: .* account default of the namespace shop/,
+        /requires serviceAccount\.name: .* account "default" of the namespace shop/,
       );
     const named = await helm.template(CHART.operator, { serviceAccount: { create: false, name: 'mine' } });
     expect(one(named, 'ClusterRoleBinding')['subjects']).toMatchObject([{ name: 'mine' }]);

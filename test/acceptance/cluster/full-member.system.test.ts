@@ -107,7 +107,7 @@ it('a member without a reserve keeps its data until a new copy fits, and a major
   const second = nth(cluster.nodes, 1);
   await second.kill();
   await eventually('the refusal', () => logged(0, 'only 1 of 3 voters are healthy without it'));
-  expect(logged(2, 'gives up its data')).toBe(false);
+  expect(logged(2, 'discards its data')).toBe(false);
   await second.start();
   expect(await healed()).not.toBe(id);
 });

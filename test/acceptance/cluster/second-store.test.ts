@@ -9,7 +9,7 @@ import { runGraveyar, spawnServer, startServerProcess } from '../../support/proc
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../../support/temporary-directory.ts';
 
-const REFUSAL = 'has the archive of another one';
+const REFUSAL = 'has the archive of another store';
 
 let directory: TemporaryDirectory;
 const at = (name: string): string => join(directory.path, name);

@@ -28,6 +28,6 @@ it('an empty keyspace does not become a store whose target has an archive', asyn
   await serve(MAIN, [...first.flags, '--archive-to', target]);
   for (const attempt of ['first', 'second']) {
     const started = serve(MAIN, [...second.flags, '--archive-to', target]);
-    await expect(started, attempt).rejects.toThrow('has the archive of another one');
+    await expect(started, attempt).rejects.toThrow('has the archive of another store');
   }
 });

@@ -166,7 +166,9 @@ describe('the certificates of a cluster', () => {
     api.failure = new ApiError('UNAVAILABLE', 'the key service is down');
     expect(await read()).toEqual(first);
     api.failure = new ApiError('FORBIDDEN', 'may not');
-    await expect(read()).rejects.toThrow('Secret shop/server cannot be read: may not. The values rbac.secrets');
+    await expect(read()).rejects.toThrow(
+      'Secret shop/server cannot be read: may not. To let the operator read this Secret, set rbac.secrets',
+    );
     api.failure = new ApiError('UNAVAILABLE', 'the key service is down');
     await expect(read()).rejects.toThrow('Secret shop/server cannot be read: the key service is down');
   });

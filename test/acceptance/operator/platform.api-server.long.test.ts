@@ -139,7 +139,7 @@ describe('the API server', () => {
   });
 
   it.each<[object, RegExp]>([
-    [{ config: { web: 'on', 'jwt-issuer': 'a' } }, /spec.config.*jwt-issuer is no setting of the server/],
+    [{ config: { web: 'on', 'jwt-issuer': 'a' } }, /spec.config.*jwt-issuer is not a setting of the server/],
     [{ config: { web: 'on', tlsKey: 'a' } }, /spec.config.*tlsKey is set by the operator: use spec.tls/],
     [{ env: [{ name: 'GRAVEYAR_INSECURE', value: 'true' }] }, /put settings of the server into spec.config/],
     [{ env: [{ name: 'A' }, { name: 'A' }] }, /Duplicate value/],

@@ -56,7 +56,9 @@ it('keeps a quiet store restorable up to now, by the time of its leader', () =>
     const time = systemClock.nowMicros();
     await scene.status(name, 'a window up to now', ({ restorable }) => (restorable?.to ?? 0) >= time);
     expect((await resolveRestorePoint(await scene.archive(), { time })).position).toBeGreaterThan(last);
-    await expect(resolveRestorePoint(await scene.archive(), { time: time + 3600e6 })).rejects.toThrow('ends before it');
+    await expect(resolveRestorePoint(await scene.archive(), { time: time + 3600e6 })).rejects.toThrow(
+      'ends before that point',
+    );
 
     const follower = name === 'a' ? 'b' : 'a';
     const { store, admin: leadership } = scene.cluster.member(follower).node;

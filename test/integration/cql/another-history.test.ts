@@ -47,8 +47,8 @@ it.each([[['a']], [['a', 'b']], [['a', 'b', 'c']]])('ends when its keyspace has 
   const record = await tables.control.read();
   Object.assign(keyspace, tables);
   await expect(old.store.failed).rejects.toMatchObject({ code: 'IDENTITY_CONFLICT' });
-  await expect(old.texts('s', 'local')).rejects.toThrow('restored or made anew');
-  await expect(old.append('s', ['old 3'])).rejects.toThrow('restored or made anew');
+  await expect(old.texts('s', 'local')).rejects.toThrow('restored or recreated');
+  await expect(old.append('s', ['old 3'])).rejects.toThrow('restored or recreated');
   await eventually('the old server to leave', () => node.admin.status().members.length === 1);
   await old.close();
   expect(await tables.control.read()).toEqual(record);
@@ -70,7 +70,7 @@ it('commits nothing after a pause, although the other store has the same epoch a
   const { tables, node } = await another(['a', 'b']);
   Object.assign(keyspace, tables);
   paused = 200_000;
-  await expect(old.append('t', ['old 3'])).rejects.toThrow('restored or made anew');
+  await expect(old.append('t', ['old 3'])).rejects.toThrow('restored or recreated');
   expect(await tables.log.tail(0)).toMatchObject({ next: 2 });
   expect(await node.texts('s')).toEqual(['a', 'b']);
 });

@@ -143,7 +143,9 @@ describe('messages', () => {
     const second = await startMember({ id: 1 });
     second.transport.setPeers([b.peer]);
     await eventually('the refusal', () => second.warnings.length > 0);
-    expect(second.warnings[0]).toBe('another process with the identity of member 1 is connected: stop one of the two');
+    expect(second.warnings[0]).toBe(
+      'another process with the identity of member 1 is connected: stop one of the two processes',
+    );
     expect(b.connected).not.toContainEqual(second.peer);
     await untilConnected(first, b);
     await first.transport.stop();

@@ -38,7 +38,7 @@ it('a backup covers the time up to its start by the clock of the store', async (
         backupAt(0, 'extract', 's', '--from', archive, '--at', formatEventTime(time));
       const before = systemClock.nowMicros();
       await backupAt(before + error, 'create', '--to', archive, '--address', server.address);
-      expect(await extract(systemClock.nowMicros())).toContain('the archive ends before it');
+      expect(await extract(systemClock.nowMicros())).toContain('the archive ends before that point');
       expect(await extract(before)).toContain('extracted 1 event');
     }
   } finally {

@@ -137,8 +137,8 @@ describe('backup restore', () => {
   it.each([
     [['--to-time', 'noon'], 2, '--to-time: "noon" is not a time'],
     [['--to-time', '2020-01-01', '--to-position', '1'], 2, 'cannot be used with'],
-    [['--to-time', '2020-01-01'], 9, 'the nearest restorable moment'],
-    [['--to-position', '99999999'], 9, 'the archive ends before it'],
+    [['--to-time', '2020-01-01'], 9, 'the nearest restorable point in time'],
+    [['--to-position', '99999999'], 9, 'the archive ends before that point'],
     [['--name', 'n'.repeat(64)], 2, '--name: must have 1 to 63 bytes'],
     [['--lineage', 'other'], 2, 'has no lineage other'],
   ])('refuses %j, and makes nothing', async (flags, code, message) => {

@@ -165,7 +165,11 @@ it.each<[string, Plant, RegExp]>([
   ['a row that is cut off', firstRow((data) => data.subarray(0, -1)), /is damaged: [^;]*$/],
   ['a lost row', firstRow(() => null), /3 events are missing/],
   ['a lost chunk', ({ log }) => (log.chunks = () => Promise.resolve([null])), /page at position 6 is damaged/],
-  ['a lost end', ({ state }) => writeProgress(state, { nextPosition: 40, lastCreatedAt: 1 }), /have shown 40 events/],
+  [
+    'a lost end',
+    ({ state }) => writeProgress(state, { nextPosition: 40, lastCreatedAt: 1 }),
+    /have already made 40 events visible/,
+  ],
   ['a lost head', lose(keys.streamHeadKey('kept')), /head of stream "kept" is missing/],
   ['an old head', put(keys.streamHeadKey('kept'), encodeHead(HEAD)), /ends at revision 2, but revision 5 exists/],
   ['a surplus head', put(keys.streamHeadKey('other'), encodeHead(HEAD)), /found 11 listed stream heads, expected 10/],

@@ -32,7 +32,7 @@ it.each<[string, (bytes: Buffer) => Buffer]>([
   ['its last sector', (bytes) => bytes.fill(0, bytes.length - (bytes.length % 512))],
 ])('a start mends an edit that has lost %s, and a tool says so', async (name, tear) => {
   const path = withManifest(name, tear);
-  await expect(RocksKeyValue.open(path, { readOnly: true })).rejects.toThrow('start its server');
+  await expect(RocksKeyValue.open(path, { readOnly: true })).rejects.toThrow('start the server on this data directory');
   const mended = await RocksKeyValue.open(path);
   expect(await mended.getMany([KEY]).finally(() => mended.close())).toEqual([Buffer.from('value')]);
 });

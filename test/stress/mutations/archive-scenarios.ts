@@ -40,7 +40,7 @@ export function lossesAreTold(): Promise<void> {
     scene.cluster.disk('a').space.setFree(FREE.full);
     await scene.reclaimed('a', deletion);
     assert.deepEqual(await scene.stored('a', 'deleted'), [], 'a full disk does not wait');
-    assert.match(scene.complaints.join(), /these moments can no longer be restored/);
+    assert.match(scene.complaints.join(), /those events existed can no longer be restored/);
     assert.equal(scene.member('a').watch.status()?.lost.length, 1, 'the status tells it at once');
     scene.cluster.disk('a').space.setFree(FREE.ample);
     const later = await scene.append(2, 'kept');

@@ -159,7 +159,7 @@ export class MemoryTransport implements Transport {
     const target = this.#reach(id);
     await this.#greet(target, id);
     if (this.#network.hasOlder(own, target.address)) {
-      const advice = 'stop one of the two';
+      const advice = 'stop one of the two processes';
       const message = `another process that is member ${from} is connected`;
       throw new StoreError('IDENTITY_CONFLICT', message, { path: '', advice });
     }

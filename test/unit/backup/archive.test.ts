@@ -150,7 +150,7 @@ describe('a backup', () => {
     const [{ target }] = await archived(sample());
     const current = (): Promise<BackupSource> =>
       Promise.resolve({ ...new History().append('a').source(), identity: SHOP });
-    await expect(createBackup(current, target, options)).rejects.toThrow('has 7 events, but the store only 1');
+    await expect(createBackup(current, target, options)).rejects.toThrow('has 7 events, but the store has only 1');
   });
 
   it('reads no faster than its rate', async () => {
@@ -183,9 +183,11 @@ describe.each([1, 10_000])('moments in files of %i bytes', (fileBytes) => {
     const times = [SECOND, 2 * SECOND - 1, 2 * SECOND, 5 * SECOND];
     expect(await Promise.all(times.map((time) => at({ time })))).toEqual([1, 1, 4, 7]);
     expect(await Promise.all([1, 3, 4, 7].map((position) => at({ position })))).toEqual([1, 1, 4, 7]);
-    await expect(at({ time: SECOND - 1 })).rejects.toThrow('had no events yet; the nearest restorable moment is 1970');
+    await expect(at({ time: SECOND - 1 })).rejects.toThrow(
+      'had no events yet; the nearest restorable point in time is 1970',
+    );
     await expect(at({ position: 8 })).rejects.toThrow('00:00:05.000Z (position 7)');
-    await expect(at({ time: 5 * SECOND + 1 })).rejects.toThrow('the archive ends before it');
+    await expect(at({ time: 5 * SECOND + 1 })).rejects.toThrow('the archive ends before that point');
     await appendRecords(archive, { ...sample().source(), currentAt: 9 * SECOND });
     expect(await resolveRestorePoint(archive, { time: 9 * SECOND })).toEqual({ position: 7, time: 5 * SECOND });
   });

@@ -51,7 +51,7 @@ it('refuses lineages that ran side by side, until one is retired or has been sil
       .append('a');
   expect(await newest(await family(first, later(DAY)))).toBe('second');
   const files = await family(first, later(DAY - 1));
-  await expect(newest(files)).rejects.toThrow('ran side by side');
+  await expect(newest(files)).rejects.toThrow('were in use at the same time');
   await retireLineage(await archived(files, later(DAY - 1), SECOND_SHOP), 'first');
   expect(await newest(files)).toBe('second');
 });
@@ -62,14 +62,14 @@ it('refuses a trial copy that a quiet original has outlived', async () => {
   const second = await archived(files, restored().wait(DAY).append('trial'), SECOND_SHOP);
   const time = second.lastTime + SECOND;
   await first.setMark({ kind: 'end', position: first.end, time });
-  await expect(newest(files)).rejects.toThrow('ran side by side');
+  await expect(newest(files)).rejects.toThrow('were in use at the same time');
   await second.setMark({ kind: 'end', position: second.end, time });
   expect(await newest(files)).toBe('second');
 });
 
 it.each([
   ['manifest', 'its manifest is missing'],
-  ['records', 'newest files of the second are missing'],
+  ['records', 'newest files of the second lineage are missing'],
 ])('does not go back to the original when the newest has lost its %s', async (part, text) => {
   const files = await family(original(), restored().wait(DAY).append('a'));
   await expect(newest(new Map([...files].filter(([path]) => !path.startsWith(`second/${part}`))))).rejects.toThrow(

@@ -206,7 +206,9 @@ describe('an erasure in one of several lineages', () => {
     const parent = await archived(files, thrice());
     const successor = await archived(files, history, fork('second', 2), KEY);
     await carryOutErasures(successor);
-    const leftOut: unknown = expect.stringContaining('no erasure reaches the 1 event that only lineage first has');
+    const leftOut: unknown = expect.stringContaining(
+      'erasures do not apply to the 1 event that only lineage first has',
+    );
     expect(await retireLineage(successor, 'first')).toEqual({ rewritten: 1, warnings: [leftOut] });
     await carryOutErasures(await archived(files, thrice().erase('b'), fork('trial', 3)));
     expect(await left(parent)).toEqual(['b:1', 'a:2']);
@@ -380,7 +382,7 @@ describe('pruning', () => {
     const files: TargetFiles = new Map();
     const source = readArchive(await archived(files, deleted()), 4);
     await pruneArchive(await archived(files, deleted()), { before: 5 * SECOND });
-    await expect(itemsOf(source)).rejects.toThrow('was pruned meanwhile');
+    await expect(itemsOf(source)).rejects.toThrow('was pruned while it was being read');
   });
 
   it('stops an extract whose moment it takes away', async () => {

@@ -136,7 +136,7 @@ it('explains wrong arguments, and creates nothing', async () => {
   const before = await readdir(directory.path);
   for (const [args, code, text] of [
     [['list', '--from', at('none')], 2, 'has no archive'],
-    [['list', '--from', at('wrong/first')], 2, 'name the folder above it'],
+    [['list', '--from', at('wrong/first')], 2, 'use its parent folder as the target'],
     [['list', '--from', at('wrong'), '--lineage', 'second'], 2, 'has no lineage second'],
     [['prune', '--from', at('wrong'), '--keep', '1 month'], 2, 'there are no months'],
     [['create', '--to', at('new'), '--from', at('none')], 9, 'is not a data directory'],

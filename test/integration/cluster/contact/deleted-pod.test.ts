@@ -122,7 +122,7 @@ it.each(Object.entries(DELETIONS))(
 
     remove(old.api, old.name);
     await eventually('another labelled pod', () => labelled().some((pod) => pod !== old), 20_000);
-    expect(old.server.log).toContain('this pod seems deleted');
+    expect(old.server.log).toContain('this pod seems to have been deleted');
     const { server } = nth(
       labelled().filter((pod) => pod !== old),
       0,

@@ -25,9 +25,9 @@ it('names the gravest cause, as one fault after another is added', () => {
   for (const id of [2, 3, 4]) contacts.answered(id, voters);
   expect(whyNoLeader(parts)).toContain('all voters answer');
   parts.votes.attested = false;
-  expect(whyNoLeader(parts)).toContain('to confirm its start');
+  expect(whyNoLeader(parts)).toContain('to confirm that its data was not rolled back');
   contacts.failed(3, 'down');
-  expect(whyNoLeader(parts)).toMatch(/may lead.* c at host:3 \(down\)$/);
+  expect(whyNoLeader(parts)).toMatch(/may be the leader.* c at host:3 \(down\)$/);
   parts.reports.take(2, { quarantine: 'set-back' });
   expect(whyNoLeader(parts)).toMatch(/^quarantined.*the log of b, and start or repair c /);
   clock.jump(3_001);
@@ -37,7 +37,7 @@ it('names the gravest cause, as one fault after another is added', () => {
   contacts.answered(2, voters);
   expect(whyNoLeader(parts)).toContain('reaches b, but gets no connection back at host:1');
   contacts.answered(2, [2, 3]);
-  expect(whyNoLeader(parts)).toContain('no voter in the configuration of b');
+  expect(whyNoLeader(parts)).toContain('not a voter in the configuration of b');
   contacts.failed(2, 'wrong key');
   expect(whyNoLeader(parts)).toMatch(/no majority.* b at host:2 \(wrong key\), c at host:3 \(down\)$/);
   expect(whyNoLeader({ ...parts, transport: null })).toContain('--peer-port');

@@ -39,7 +39,7 @@ describe('a member that asks to give up its data', () => {
     const invitation = { tokenHash: '', expiresAt: 10, usedBy: null };
     const withOther = (replaces: number, now: number): string | null =>
       refusalToHeal({ members, changing: false }, [{ ...invitation, replaces }], 1, now);
-    expect(withOther(3, 9)).toBe('member 3 is being healed');
+    expect(withOther(3, 9)).toBe('member 3 is already rejoining with a new copy of the data');
     expect([withOther(3, 10), withOther(1, 9), withOther(4, 9)]).toEqual([null, null, null]);
     // This member has recovered without using its invitation.
     expect(withOther(2, 9)).toBeNull();

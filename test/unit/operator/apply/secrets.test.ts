@@ -208,7 +208,9 @@ describe('a Secret with the name of one of the operator', () => {
     await write();
     await put(name, texts);
     const secretName = `orders-${name}`;
-    const message = expect.stringContaining(`Secret ${secretName} was neither made`) as unknown;
+    const message = expect.stringContaining(
+      `Secret ${secretName} already exists, but the operator did not create it`,
+    ) as unknown;
     const secretProblem = { reason: 'SecretConflict', message };
     expect(await observe()).toMatchObject({ lacksSecrets: true, secretTasks: [], secretProblem });
     const pod = { spec: { volumes: [{ secret: { secretName } }] } };

@@ -99,10 +99,10 @@ describe('the status of a cluster that archives', () => {
   it.each<[Partial<ObservedArchive> | null, string, string, RegExp]>([
     [{ oldestUnarchivedMillis: BEHIND_MILLIS }, 'True', 'ArchiveCurrent', /s3:\/\/b\/p/],
     [{ oldestUnarchivedMillis: BEHIND_MILLIS + 1, catchingUp: '5 %' }, 'False', 'ArchiveBehind', /catching up \(5 %/],
-    [{ oldestUnarchivedMillis: BEHIND_MILLIS + 1 }, 'False', 'ArchiveBehind', /older than a minute/],
+    [{ oldestUnarchivedMillis: BEHIND_MILLIS + 1 }, 'False', 'ArchiveBehind', /more than a minute behind/],
     [{ error: 'access denied' }, 'False', 'ArchivingFails', /access denied/],
     [{ lost: ['1 to 2'] }, 'True', 'ArchiveCurrent', /Not restorable: 1 to 2/],
-    [{ window: null, oldestUnarchivedMillis: 1 }, 'False', 'NotStarted', /no restorable moment/],
+    [{ window: null, oldestUnarchivedMillis: 1 }, 'False', 'NotStarted', /no restorable point in time/],
     [null, 'False', 'NotStarted', /not restarted/],
   ])('with %j has Archiving=%s (%s)', (change, status, reason, message) => {
     const condition = conditionOf(plan(observe(change)).status, 'Archiving');

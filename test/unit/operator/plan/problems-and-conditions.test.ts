@@ -155,6 +155,6 @@ describe('full disks', () => {
   });
 
   it('make the cluster unavailable for events when no majority has room', () => {
-    expect(told(withFull(2, 3), 'Available')).toMatch(/^False DiskFull: only 1 of 3 voters have room/);
+    expect(told(withFull(2, 3), 'Available')).toMatch(/^False DiskFull: only 1 of 3 voters have free disk space/);
   });
 });

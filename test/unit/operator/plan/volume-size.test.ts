@@ -193,7 +193,7 @@ describe('with a maximum,', () => {
       /^True DiskSlow.*foo-1.*2,000 ms/,
     ],
     ['the maximum', filled(900, 1000), /^True VolumeAtMaximum/],
-    ['a shared file system', filled(200, 9000, 50_000), /^True VolumeTooSmall.*the size of its claim/],
+    ['a shared file system', filled(200, 9000, 50_000), /^True VolumeTooSmall.*the size of the claim/],
     ['a quota', { ...filled(900, 9000), observed: { growthRefusal: 'a quota' } }, /^True VolumeCannotGrow.*a quota/],
   ])('a warning names %s, and the cluster stays ready', (_, scene, warning) => {
     expect(resized(scene)).toEqual([]);

@@ -86,7 +86,7 @@ describe('a process without a cluster', () => {
       signal: new AbortController().signal,
     });
     for (let i = 0; i < 4; i += 1) void adoption.adopt(offerOf('red', i));
-    await expect(adoption.adopt(RED)).rejects.toThrow('other offers are being checked');
+    await expect(adoption.adopt(RED)).rejects.toThrow('still checking other requests');
   });
 });
 

@@ -6,7 +6,7 @@ import type { Scene, SceneMember } from '../../../../stress/simulation/operator/
 const emptied = [member(2, { answers: 'waiting' }), member(3, { answers: 'waiting' })];
 const gone = [2, 3].map((number) => member(number, { answers: 'silent', pod: null, statefulSet: null, claim: null }));
 const RECOVER =
-  /No majority can return without the lost volumes of foo-2, foo-3\. A recovery loses the acknowledged events that foo-1 had not received.*fromVolumes: \[data-foo-1-0\]$/;
+  /The cluster cannot regain a majority without the lost volumes of foo-2, foo-3\. A recovery loses the acknowledged events that foo-1 had not received.*fromVolumes: \[data-foo-1-0\]$/;
 
 function told(members: readonly SceneMember[], more: Partial<Scene> = {}): string {
   const found = planned({ members, leader: null, ...more }).status.conditions?.find(({ type }) => type === 'Degraded');

@@ -225,7 +225,7 @@ describe('the trust between the sites', () => {
 
   it.each<[string, string, string?]>([
     ['other words', 'copy tls.crt', 'HANDSHAKE_FAILED'],
-    ['other words', 'to keep its events, promote it', 'OTHER_CLUSTER'],
+    ['other words', 'to keep its events, promote the standby', 'OTHER_CLUSTER'],
     ['connection refused', 'Check that the standby runs'],
   ])('has a remedy for a standby that cannot be added: %s', (message, remedy, subcode) => {
     const lastFailures = [{ action: 'add-standby', member: FOLLOWS.host, message, subcode }];

@@ -38,7 +38,10 @@ const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'];
 export function whyClosedAt(address: string, { whyOnlyLoopback, grpcHost }: WebPolicy): string | null {
   const hasGrpc = isEverywhere(grpcHost) ? !isIPv4(grpcHost) || isIPv4(address) : address === grpcHost;
   return (
-    whyOnlyLoopback ?? (hasGrpc ? null : `the page and the HTTP API answer only at ${grpcHost}, like gRPC (--host)`)
+    whyOnlyLoopback ??
+    (hasGrpc
+      ? null
+      : `the page and the HTTP API answer only at ${grpcHost}, the address on which gRPC listens (--host)`)
   );
 }
 

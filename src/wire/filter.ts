@@ -70,14 +70,14 @@ export function queryOf({ items }: QueryMessage, path: string): Query {
 function itemOf({ types, tags, withFields }: ItemMessage, path: () => string): QueryItem {
   if (withFields === undefined) return { types, tags };
   if (namesTerms({ types, tags })) {
-    throw invalidArgument(path(), 'is set together with types or tags', 'types and tags inside of it');
+    throw invalidArgument(path(), 'is set together with types or tags', 'types and tags inside with_fields');
   }
   const item = {
     ...withFields,
     data: withFields.data.map((field, at) => fieldOf(field, `${path()}.data[${at}]`)),
     metadata: withFields.metadata.map((field, at) => fieldOf(field, `${path()}.metadata[${at}]`)),
   };
-  if (!namesFields(item)) throw invalidArgument(path(), 'has no value', 'at least one in data or metadata');
+  if (!namesFields(item)) throw invalidArgument(path(), 'names no field', 'at least one field in data or metadata');
   return item;
 }
 

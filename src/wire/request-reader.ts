@@ -143,7 +143,7 @@ class CountingReader extends RequestReader {
     throw invalidArgument(
       'request',
       'has too many fields',
-      `at most ${countText(this.#valuesMax)} tags, lengths and numbers`,
+      `at most ${countText(this.#valuesMax)} protobuf field tags, lengths and numbers`,
     );
   }
 }

@@ -179,7 +179,7 @@ describe('no false success', () => {
     for (const stream of ['invoice-1', 'invoice-2']) await client.deleteStream(stream);
     expect((await ways.tag(client, NAME)).streamIds).toEqual(['invoice-1', 'invoice-2']);
     for (const erase of [ways.prefix, ways.stream]) {
-      await expect(erase(client, NAME)).rejects.toThrow('also if only removed events have it');
+      await expect(erase(client, NAME)).rejects.toThrow('also needed if only removed events have the field');
       await erase(client, { reason, fields: { optional: { data: ['name'] } } });
     }
     await expect(client.eraseEvents('none', 'all', NAME)).rejects.toMatchObject({ code: 'STREAM_NOT_FOUND' });

@@ -22,7 +22,8 @@ export function certificateNames({ certificate }: Call): readonly string[] {
 export function whyNamesAreIgnored({ certificate }: Call): readonly string[] {
   const { CN: common, emailAddress } = (certificate?.subject ?? {}) as Readonly<Record<string, unknown>>;
   const causes: string[] = [];
-  if (Array.isArray(common)) causes.push(`its subject has ${common.length} common names, so none of them counts`);
-  if (emailAddress !== undefined) causes.push('the e-mail address in its subject does not count');
+  if (Array.isArray(common))
+    causes.push(`its subject has ${common.length} common names, so none of them is used as a user name`);
+  if (emailAddress !== undefined) causes.push('the e-mail address in its subject is not used as a user name');
   return causes;
 }

@@ -51,7 +51,7 @@ const BACKOFF = { first: 25, longest: 250 };
 const UNREACHABLE = 'this member cannot connect to the leader to forward the call: see its log';
 /** The leader authenticates each caller itself, and a certificate proves nothing beyond one hop. */
 const BY_CERTIFICATE =
-  'the call of a user who signs in by certificate cannot be forwarded: send it to that member (over HTTP, to its HTTP port), or sign in with a token';
+  'the call of a user who signs in by certificate cannot be forwarded: send it directly to the member that must handle it (over HTTP, to its HTTP port), or sign in with a token';
 
 /** Shared by the calls of a server. */
 export class Forwarder {

@@ -18,7 +18,10 @@ const PROBE_MILLIS = 30_000;
 export async function reportMissingHooks(logger: Logger): Promise<void> {
   const hooks = await missingHooks().catch((error: unknown) => [`unknown, the probe failed: ${String(error)}`]);
   for (const hook of hooks) {
-    logger.error('this version of Node or grpc-js lacks a hook; use Node 26', { hook, node: process.version });
+    logger.error(
+      'this version of Node or grpc-js lacks an internal interface that the server uses to limit its load; use Node 26',
+      { hook, node: process.version },
+    );
   }
 }
 

@@ -25,13 +25,16 @@ export function warnOfUnsupportedStream({ warn }: StoreParts, streamId: string):
 /** Warns of a persistent subscription to the parked events or the checkpoint of another one. */
 export function warnOfViewAsSource({ warn }: StoreParts, streamId: string): void {
   if (!streamId.startsWith(VIEW_PREFIX)) return;
-  warn('a persistent subscription gets no events from a view; use a catch-up subscription', { streamId });
+  warn(
+    'a persistent subscription gets no events from the parked or checkpoint stream of another persistent subscription; use a catch-up subscription',
+    { streamId },
+  );
 }
 
 /** Warns of a filter for the links of `$ce-` or `$et-`, which only KurrentDB has in `$all`. */
 export function warnOfLinkFilter({ warn }: StoreParts, filter: Filter | Search | null): void {
   if (filter?.kind !== 'stream-prefix' || !/^\$(?:ce|et)-/u.test(filter.prefix)) return;
-  warn('a filter selects links of $ce- or $et-, which are not in $all; read that stream instead', {
+  warn('a filter selects links of $ce- or $et-, which are not in $all; read the $ce- or $et- stream directly', {
     prefix: filter.prefix,
   });
 }
@@ -51,7 +54,9 @@ export async function warnOfIgnoredWrites(
     }
   } catch (error) {
     if (!isStoreError(error) || signal.aborted) throw error;
-    parts.warn('cannot compare an append with what is stored', { reason: error.message });
+    parts.warn('cannot check whether an append had the same effect as it would have in KurrentDB', {
+      reason: error.message,
+    });
   }
 }
 
@@ -83,5 +88,6 @@ async function warnOfIgnoredTruncation(
   const inEffect = (await pipeline.metadata(streamId, { kind: 'local' }, signal))?.removedBelow ?? asked;
   const fields = { streamId, asked, inEffect };
   if (asked > inEffect) warn('$tb is beyond the end of its stream, and will not hide later events', fields);
-  if (asked < inEffect && maxCount === null) warn('a lower $tb brings no events back', fields);
+  if (asked < inEffect && maxCount === null)
+    warn('$tb was lowered, but events that were already truncated do not come back', fields);
 }

@@ -229,7 +229,7 @@ function readToken(token: string, key: string): Resumption {
     };
     return { next: { phase, after, end, from, ...notes }, position };
   }
-  throw invalidArgument('page_token', 'belongs to another request or store', 'none, to begin again');
+  throw invalidArgument('page_token', 'belongs to another request or store', 'no page_token, to begin again');
 }
 
 function checkStateIn(value: unknown): CheckState | undefined {

@@ -66,7 +66,7 @@ export function readFieldsAndReason(
   reasonBytesMin: number,
 ): { readonly fields: NamedFields | undefined; readonly reason: string } {
   if (fields !== undefined && reason !== '') {
-    const problem = 'is set beside fields, so a server before 0.9.0 would erase the whole events';
+    const problem = 'is set together with fields, so a server before 0.9.0 would erase the whole events';
     throw invalidArgument('fields.reason', `must have the reason, but "reason" ${problem}`);
   }
   const text = fields?.reason ?? reason;

@@ -61,7 +61,7 @@ export function toMicros(seconds: number, nanos: number, path = 'from_time'): nu
   }
   const micros = seconds * 1_000_000 + Math.floor(nanos / 1000);
   if (!Number.isSafeInteger(micros)) {
-    throw invalidArgument(path, 'is too far away', 'times until the year 2255');
+    throw invalidArgument(path, 'is out of range', 'times until the year 2255');
   }
   return Math.max(0, micros);
 }

@@ -46,7 +46,7 @@ export function toReadFilter(
     throw invalidArgument(
       `${field}[${at}]`,
       'repeats a kind of condition',
-      'only text, data, metadata and where more than once',
+      'each kind once, except text, data, metadata and where',
     );
   }
   return { kind: 'search', conditions };

@@ -78,7 +78,7 @@ export class HttpApi {
     const { route, request, response, parameters } = served;
     const { 'content-length': length = '0', 'transfer-encoding': chunked } = request.headers;
     if (!hasBody(route) && (length !== '0' || chunked !== undefined)) {
-      throw invalidArgument('body', `is not read with ${route.verb}`, 'parameters in the URL');
+      throw invalidArgument('body', `is not supported with ${route.verb}`, 'parameters in the URL');
     }
     switch (route.answer) {
       case 'page':

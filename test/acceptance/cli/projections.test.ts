@@ -34,7 +34,7 @@ it('operates server projections, which go back with a restore', async () => {
   });
   await run('projections stop each');
   expect(await run('projections start', false)).toContain('either a name or --all');
-  expect(await run('projections start --all', false)).toContain('"half" was not taken over completely');
+  expect(await run('projections start --all', false)).toContain('"half" was not imported completely');
   expect(await run('projections reset half', false)).toContain('drops the imported states');
   await run('projections delete half --yes');
 

@@ -206,7 +206,7 @@ it('sets up a webhook, whose secret is shown once', async () => {
   await visitor.fill({ Overlap: '3h' });
   await visitor.press('Rotate secret');
   expect(await push(await copySecret())).toBe('sesame');
-  await visitor.sees('the previous one signs for 3 hours more');
+  await visitor.sees('the previous secret also signs requests for 3 hours more');
   await visitor.inspect();
   expect((await visitor.page.content()) + (await stored())).not.toMatch(/whsec_|sesame/);
   await visitor.press('Remove webhook');

@@ -122,7 +122,7 @@ export const FORGET_TASKS: Tasks = {
     expect(await page.getByLabel('Tag', { exact: true }).inputValue()).toBe('');
     await expect
       .poll(() => visitor.row('request 15').textContent())
-      .toMatch(/admin2(off the disks|copies may remain)$/);
+      .toMatch(/admin2(removed from the disks|copies may remain)$/);
     await visitor.inspect();
     await visitor.press('Dismiss');
     await page.route(/api\/v1\/.*erasures/, (route) => route.fulfill({ contentType: 'text/html', body: 'Log in' }));

@@ -82,7 +82,7 @@ describe('an empty store', () => {
     await visitor.sees('alias graveyar=');
     await visitor.inspect();
     await visitor.press('Add a sample shop');
-    await visitor.sees('can take no move');
+    await visitor.sees('You cannot move another store into a store with samples');
     await visitor.press('Append the samples');
     await visitor.row('orders-1012').first().waitFor();
     await visitor.fill({ 'Data meets': 'amount>=100' });

@@ -274,6 +274,6 @@ export const SEARCH_TASKS: Tasks = {
     await filter(visitor, { 'Data meets': 'country=UK' });
     await visitor.sees('such as "United Kingdom"');
     await filter(visitor, { 'Data meets': 'country' });
-    await visitor.sees('A line of “Data meets” is not one condition');
+    await visitor.sees('A line of “Data meets” is not a single valid condition');
   },
 };

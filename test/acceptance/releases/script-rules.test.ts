@@ -36,7 +36,9 @@ it('stored projections keep their rules, and one that lacks those it asked for s
   await Promise.all(cluster.nodes.map((node) => node.stop()));
   await Promise.all([upgrade(0, MAIN), upgrade(1, MAIN)]);
   const run = (line: string) => runInProcess(line.split(' '), [], { GRAVEYAR_ADDRESS: address });
-  expect((await run('projections show mixed')).stdout).toMatch(/warning +it runs without KurrentDB's rules/);
+  expect((await run('projections show mixed')).stdout).toMatch(
+    /warning +the projection runs without KurrentDB's rules/,
+  );
 
   await expect.poll(() => run('projections update mixed --kurrent-rules')).toMatchObject({ code: 0 });
   await run('projections update old');

@@ -107,8 +107,10 @@ it('refuses to gain, lose or change the field', async () => {
   await groups.ensure('plain');
   await groups.ensure('due', { settings: { dueAt: { ...DUE.dueAt, offsetMillis: 0 }, retriesMax: 1 } });
   await groups.update('due', (await groups.get('due')).settings);
-  await expect(groups.ensure('plain', { settings: DUE })).rejects.toThrow('cannot gain due times');
-  await expect(groups.update('plain', DUE)).rejects.toThrow('cannot gain due times');
+  await expect(groups.ensure('plain', { settings: DUE })).rejects.toThrow(
+    'without due times, and they cannot be added',
+  );
+  await expect(groups.update('plain', DUE)).rejects.toThrow('without due times, and they cannot be added');
   for (const settings of [{}, { dueAt: { metadata: 'terms.dueAt' } }, { dueAt: { ...DUE.dueAt, offsetMillis: 1 } }])
     await expect(groups.ensure('due', { settings })).rejects.toThrow(
       'at the time in data.terms.dueAt, which cannot change',

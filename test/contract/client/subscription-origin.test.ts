@@ -73,7 +73,7 @@ it('a restored store refuses a gRPC client that names no store, or both kinds', 
     JSON.stringify(
       await raw.streaming('Subscribe', SubscribeRequest.encode({ target, store: undefined, ...origin }).finish()),
     );
-  expect(await refusal({})).toContain('revision 2 may be that of a lost event');
+  expect(await refusal({})).toContain('revision 2 may refer to an event that was lost');
   expect(await refusal({ anyStore: true, store: restored.store.identity })).toContain('any_store');
 });
 

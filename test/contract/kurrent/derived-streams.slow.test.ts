@@ -106,7 +106,7 @@ it('an append that recreates a stream succeeds with a warning if its metadata ca
   );
   expect(await appendOne()).toMatchObject({ nextExpectedRevision: 1n });
   expect(warn).toHaveBeenCalledWith(
-    'the metadata of a recreated stream did not get a new revision',
+    'a deleted stream was recreated, but the update of $tb in its metadata has failed',
     expect.objectContaining({ streamId: 's', reason: 'the member is stopping' }),
   );
   expect((await client.getStreamMetadata('s')).metadata).toEqual({ truncateBefore: 1 });

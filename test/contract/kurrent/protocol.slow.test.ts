@@ -184,7 +184,7 @@ describe('BatchAppend', () => {
   it.each([
     ['MaximumAppendSizeExceeded', '67,108,864 bytes', 's', 5, 13 * 2 ** 20],
     ['MaximumAppendSizeExceeded', '10,000 events', 's', 10_001, 1],
-    ['BadRequest', 'do not set metadata', '$$s', 2, 1],
+    ['BadRequest', 'are not valid for a metadata stream', '$$s', 2, 1],
   ])('answers %s with "%s"', async (type, text, stream, length, bytes) => {
     const client = streamsClient((await compatibleService()).address);
     const data = Buffer.alloc(bytes);

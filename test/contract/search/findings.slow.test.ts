@@ -17,7 +17,7 @@ interface Page {
 }
 
 const SKIPPED =
-  'A comparison skipped 2 values of the data field "n", such as "1,250.00". It needs a number like 1234.5.';
+  'A comparison skipped 2 values of the data field "n", such as "1,250.00". The comparison needs a number like 1234.5.';
 
 async function scene() {
   const service = await serviceOfTest();

@@ -154,7 +154,7 @@ it('tells a slow search which index would help', async () => {
     [{ eventId: eventId(1) }, 'graveyar indexes on event-id'],
     [{ correlationId: 'c' }, 'correlation will help, but is still being built'],
     [data('paused'), 'its build is paused'],
-    [data('typed'), 'typed helps only searches that name'],
+    [data('typed'), 'typed covers only certain event types'],
     [{ ...data('typed'), types: ['t'] }, 'none'],
     [{ ...data('$a'), streamPrefix: 's-' }, "graveyar indexes create NAME --data '$a'"],
     [data('a', 'b'), 'graveyar indexes create NAME --data a --data b'],

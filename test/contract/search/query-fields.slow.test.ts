@@ -151,7 +151,7 @@ it('decides over HTTP, and refuses items that are incomplete', async () => {
   await api.ok('POST /transactions', body(item, 0));
   for (const [wrong, message] of [
     [{ ...item, types: ['registered'] }, 'is set together with types or tags'],
-    [{ withFields: { types: ['registered'], data: [] } }, 'has no value'],
+    [{ withFields: { types: ['registered'], data: [] } }, 'names no field'],
     [{ withFields: { data: [{ keys: ['email'] }] } }, 'data[0].value: must be set'],
     [{ withFields: { data: [{ value: ANN }] } }, 'has 0 keys'],
     [{ types: ['registered'], data }, 'data'],
@@ -165,7 +165,7 @@ it('is refused by subscriptions, consumer groups and projections', async () => {
   const server = await startLocal({});
   const client = server.client();
   const query = byEmail(ANN);
-  const refusal = 'items[0]: names a field, which only conditions and reads can do';
+  const refusal = 'items[0]: names a field of the data or metadata, which only append conditions and reads support';
   for (const filter of filtersOf(query)) {
     await expect(async () => take(client.subscribe({ filter }), 1)).rejects.toThrow(refusal);
   }

@@ -41,7 +41,7 @@ describe('the last administrator', () => {
   it('is not replaced by one without a password, unless that one has signed in', async () => {
     const { admin, as } = await scene();
     await admin.setUser('robot', { roles: ['admin'] });
-    await expect(admin.removeUser('admin')).rejects.toThrow('only users without a password');
+    await expect(admin.removeUser('admin')).rejects.toThrow('only to users without a password');
     const { access: robot } = as({ token: (await admin.createToken('robot')).secret });
     await robot.removeUser('admin');
     await expect(robot.removeUser('robot')).rejects.toThrow(LAST);

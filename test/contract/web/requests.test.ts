@@ -60,7 +60,7 @@ describe('a request', () => {
       expect((await api.failure(line, body)).slice(0, expected.length)).toBe(expected);
     }
     const deletion = api.with({ 'content-length': '21' }).failure('DELETE /streams/s', { expectedVersion: 1 });
-    expect(await deletion).toMatch(/^400 .*body: is not read with DELETE/);
+    expect(await deletion).toMatch(/^400 .*body: is not supported with DELETE/);
     expect(await api.failure('GET /streams/a/b/events')).toMatch(/^404 .*%2F/);
     expect(await api.send('PUT /streams')).toMatchObject({ status: 405, headers: { allow: 'GET, HEAD' } });
     expect([await api.ok('GET /events?includeSystem'), service.errors]).toEqual([{ events: [] }, []]);

@@ -56,7 +56,7 @@ it('shows a delay, and neither adds nor drops one', async () => {
   expect(text).not.toContain('delayed');
   expect(group.delayed).toBe(0);
   expect(groupsTable([group])).toContain(`becomes due at ${due}`);
-  expect(groupText({ ...group, possiblyRemovedEvents: 2 })).toContain(': 2 events; too little is left to tell');
+  expect(groupText({ ...group, possiblyRemovedEvents: 2 })).toContain(': 2 events; the store can no longer tell');
 });
 
 it('shows due times over HTTP and in the CLI', async () => {
@@ -71,7 +71,9 @@ it('shows due times over HTTP and in the CLI', async () => {
   await api.ok('POST /groups', { name: 'plain', source });
   await api.ok('PATCH /groups/g', { settings });
   expect(await api.failure('PATCH /groups/g', { settings: { dueAt: {} } })).toMatch(/^400 .*cannot change/);
-  expect(await api.failure('PATCH /groups/plain', { settings })).toMatch(/^400 .*cannot gain due times/);
+  expect(await api.failure('PATCH /groups/plain', { settings })).toMatch(
+    /^400 .*without due times, and they cannot be added/,
+  );
 
   await client.append('s', [{ type: 'placed', metadata: { 'a b': '2100-01-01T02:00+01:00' } }]);
   const nextDueTime = expect.stringContaining('2100-01-01T00:00:00') as unknown;

@@ -45,7 +45,7 @@ describe('the destination of a webhook', () => {
     await expect(create()).rejects.toThrow(`does not allow 127.0.0.1:${receiver.port}`);
     await create({ url: `http://receiver.test:${receiver.port}` });
     await append('s', 't');
-    await stalled('at 127.0.0.1; a private address must be listed itself');
+    await stalled('at 127.0.0.1; a private IP address must be listed explicitly');
     expect(receiver.requests).toEqual([]);
   });
 

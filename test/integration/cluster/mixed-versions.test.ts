@@ -107,7 +107,7 @@ describe('a member whose release is too old', () => {
         expect.any(String),
         'complete erasures',
         'erasures of fields',
-        expect.stringContaining('versions of projections'),
+        expect.stringContaining('versioned server projections'),
         'consumer groups with due times',
       ],
     });

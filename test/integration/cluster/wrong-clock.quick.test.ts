@@ -51,7 +51,7 @@ it.each([
 
   a.skew(0);
   await appendsOnTime(3);
-  expect(clockRows(a)).toEqual([`the clock of a jumped ${after}, and has returned`]);
+  expect(clockRows(a)).toEqual([`the clock of a jumped ${after}, and the jump has since been undone`]);
 });
 
 it('events follow a correction of all clocks within a second', async () => {

@@ -30,7 +30,7 @@ it('needs an administrator, and different parked events up to its start', async 
   const group = { stream: 'future', after: 3 };
   await groups.importGroup('g', group, parkedAt([3]));
   for (const places of [[4], [3, 3]])
-    await expect(groups.importGroup('g', group, parkedAt(places))).rejects.toThrow('each place below 4 once');
+    await expect(groups.importGroup('g', group, parkedAt(places))).rejects.toThrow('below 4, each at most once');
   await access.setRole('groups', [{ actions: ['read', 'group-admin'], streams: '*' }]);
   await access.setUser('ann', { password: ADMIN.password, roles: ['groups'] });
   const byAnn = as({ ...ADMIN, username: 'ann' }).groups.importGroup('h', group, parkedAt([]));

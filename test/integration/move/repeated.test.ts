@@ -118,7 +118,7 @@ it.each([false, true])('catches up an added input, or names it (old source: %s)'
   source.project('odd', COUNTING, settings)('$projections-odd-checkpoint', CHECKPOINT, [{ n: 10 }], { b: 0 });
   for (const flags of [['--dry-run'], []])
     expect(await takeOver(...flags)).toMatch(/"odd" .* behind in its input "a".*\n.*"even" keeps its states/);
-  await expect(projections.start('odd')).rejects.toThrow('not taken over completely');
+  await expect(projections.start('odd')).rejects.toThrow('not imported completely');
   expect(await catchUp('even')).toEqual({ n: 11 });
 });
 

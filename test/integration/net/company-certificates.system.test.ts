@@ -165,9 +165,9 @@ describe('unusual subjects and names', () => {
   });
 
   it.each([
-    ['/', 'URI:spiffe://shop/DNS:admin', 'the names that count are'],
+    ['/', 'URI:spiffe://shop/DNS:admin', 'the server looks for a user name in'],
     ['/CN=admin/CN=ann', 'IP:::1', 'its subject has 2 common names'],
-    ['/CN=Ann/emailAddress=admin', 'IP:::1', 'the e-mail address in its subject does not count'],
+    ['/CN=Ann/emailAddress=admin', 'IP:::1', 'the e-mail address in its subject is not used as a user name'],
   ])('sign nobody in, and the error says why: %s with %s', async (subject, names, cause) => {
     const message = new RegExp(`no name in the client certificate is a user.*${cause}`);
     await expect(signIn(subject, names)).rejects.toThrow(message);

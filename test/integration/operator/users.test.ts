@@ -76,7 +76,7 @@ describe('a GraveyarUser', () => {
     const { access } = (await UsersScene.start({})).client();
     const longest = `k8s-role.${'n'.repeat(63)}.${'a'.repeat(USER_NAME_MAX)}`;
     await access.setRole(longest, [{ actions: GRANTABLE_ACTIONS, streams: '*' }]);
-    await expect(access.setRole(`${longest}a`, [])).rejects.toThrow('is not a name');
+    await expect(access.setRole(`${longest}a`, [])).rejects.toThrow('is not a valid name');
   });
 
   it('causes no call to the store between syncs, and no write while nothing changes', async () => {

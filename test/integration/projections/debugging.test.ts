@@ -62,7 +62,9 @@ it('finds a new type behind its limit of searched events, and says why it gets n
   for (const source of ['fromAll()', 'fromCategory("in").foreachStream()']) {
     expect(await tried(source, 'refunded'), source).toMatchObject({ steps: [{ revision: 40 }], outcome: 'complete' });
   }
-  expect((await tried('fromCategory("in")', 'Sold')).warnings.join()).toContain('its first types are "sold"');
+  expect((await tried('fromCategory("in")', 'Sold')).warnings.join()).toContain(
+    'the first event types there are "sold"',
+  );
   expect((await tried('fromCategory("inn")', 'sold')).warnings.join()).toContain('the source has no event');
   expect((await tried('fromAll().partitionBy(() => null)', 'sold')).warnings.join()).toContain('no partition');
 });

@@ -97,7 +97,7 @@ it.each(['$users', '$$in', '$ce-in'])('takes more names, but does not write to %
   await using scene = await Scene.open();
   const { client } = await scene.lead();
   const [name, script] = ['$Shop+List<a,b>/#(1)', collecting('fromStream("in")', 'linkStreamTo(e.data.v, "in")')];
-  await expect(client.serverProjections.create(name, script)).rejects.toThrow('is not a name');
+  await expect(client.serverProjections.create(name, script)).rejects.toThrow('is not a valid projection name');
   await expect(client.serverProjections.create('$by_category', script, KURRENT)).rejects.toThrow('is reserved');
   await client.serverProjections.create(name, script, KURRENT);
   await add(client, 'in', '$mine', reserved);

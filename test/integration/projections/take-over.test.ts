@@ -246,7 +246,7 @@ it('imports the newest scripts, the ACLs of results, and no position that would 
       { name: 'uneven', refusal: null },
     ]);
   }
-  await expect(client.serverProjections.start('uneven')).rejects.toThrow('not taken over completely');
+  await expect(client.serverProjections.start('uneven')).rejects.toThrow('not imported completely');
   await client.serverProjections.start('kept');
   await collected(client, 'kept');
   expect(await texts(client, '$projections-kept')).toHaveLength(1);

@@ -171,7 +171,7 @@ it("runs with its owner's current rights", async () => {
   // The partition is rebuilt for the new owner, who may follow the link.
   expect(await collected(admin, 'shop-p', 'shop-1')).toEqual(['linked', 2]);
   expect((await admin.serverProjections.get('shop-p')).warnings).toEqual([
-    expect.stringContaining('out of its source'),
+    expect.stringContaining('outside its source'),
   ]);
 });
 

@@ -139,7 +139,7 @@ describe('a script', () => {
     ['fromAll().when({ async A() {} })', '"async" is not supported'],
     [any('linkStreamTo("a", "b")'), 'line 2: "linkStreamTo" is not supported'],
     ['Date.prototype.week = () => 1; fromAll()', 'adding "week" to a built-in object'],
-    ['const now = Date.now(); fromAll()', 'the top level cannot use it'],
+    ['const now = Date.now(); fromAll()', 'a script can use it only inside a handler'],
     ['emit("a", "A", {})', 'only be called in a handler'],
     ['let a: number;\r\nfromAll(;', 'line 2: SyntaxError'],
     ['\nenum A { B }', 'line 2: SyntaxError: TypeScript enum'],

@@ -31,7 +31,7 @@ const SEEDS = seedsFor(runs(3));
 /** These methods come last, in this order, so that the others still find something. */
 const LATE = [/Reset/, /Stop|Disable/, /Remove|Replay|Discard|Unpark/, /Erase/, /Delete/, /Tombstone/, /SignOut/];
 /** A tenant cannot manage the cluster or read the audit. North has no fault, and an old etag. */
-const VALID_REFUSALS = /on the cluster|\$audit|the position of its fault|since you read it/;
+const VALID_REFUSALS = /on the cluster|\$audit|the position at which the projection is faulted|since you read it/;
 
 interface Exchange extends Answer {
   readonly method: ApiMethod;

@@ -40,7 +40,7 @@ it('still reports a jump that was taken back', async () => {
   system.micros -= DAY;
   expect(clock.nowMicros()).toBe(system.micros);
   expect([jump?.micros, clock.openJump]).toEqual([DAY, undefined]);
-  expect(clock.problem).toBe('jumped ahead by 24 hours, and has returned');
+  expect(clock.problem).toBe('jumped ahead by 24 hours, and the jump has since been undone');
   expect(await jump?.undone.promise).toBe(-DAY);
 });
 

@@ -84,7 +84,11 @@ export class ClientTable {
       ...summaryOf(failures.get(key)),
     })).sort(worstFirst);
     const { length } = clients.splice(LISTED_MAX);
-    return { clients, warnings: length === 0 ? [] : [`member ${member} has ${counted(length, 'further client')}`] };
+    return {
+      clients,
+      warnings:
+        length === 0 ? [] : [`member ${member} has ${counted(length, 'further client')}, which this list leaves out`],
+    };
   }
 
   stop(): void {
@@ -105,7 +109,7 @@ export class ClientTable {
     const key = mostFrequent(sums);
     this.#holders.set(queue, { key, until: now + QUIET_MILLIS });
     dropOldest(this.#holders, LISTED_MAX);
-    const message = `refused a call at a shared limit, of which ${key === '' ? 'no known' : 'this'} client holds the most`;
+    const message = `refused a call because a limit that all clients share was reached; ${key === '' ? 'no known' : 'this'} client uses the largest part of it`;
     this.#logger.warn(message, { ...(key !== '' && ownerOf(key)), held: sums.get(key), reason: error.message });
     return key;
   }

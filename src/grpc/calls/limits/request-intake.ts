@@ -219,7 +219,7 @@ export class RequestIntake {
     }
     if (whole) {
       // The library inflates a message as soon as it is complete, so it cannot wait.
-      this.#refuse(stream, call, 'this request cannot be decompressed without it');
+      this.#refuse(stream, call, 'this request needs some of that memory to be decompressed');
       return false;
     }
     const cancel = this.#budget.wait(bytes, () => {
@@ -300,7 +300,7 @@ export class RequestIntake {
         cancel();
         resume(stream, arrival, bytes);
       } else if (now - since >= WAIT_MILLIS) {
-        this.#refuse(stream, call, `this request has waited ${describeDuration(WAIT_MILLIS)} for it`);
+        this.#refuse(stream, call, `this request has waited ${describeDuration(WAIT_MILLIS)} for free memory`);
       }
       return;
     }

@@ -72,7 +72,10 @@ export async function recordRecreations(
       if (!isStoreError(error) || signal.aborted) throw error;
       // Somebody else has changed the metadata meanwhile, and that change must stay.
       if (error.is('WRONG_EXPECTED_VERSION') || error.is('STREAM_TOMBSTONED')) continue;
-      warn('the metadata of a recreated stream did not get a new revision', { streamId, reason: error.message });
+      warn('a deleted stream was recreated, but the update of $tb in its metadata has failed', {
+        streamId,
+        reason: error.message,
+      });
     }
   }
 }

@@ -86,7 +86,12 @@ class ConsumerCall extends ConsumingCall {
         return;
       }
       const joined = this.#joined;
-      if (joined === null) throw invalidArgument('content', 'does not join a subscription', 'options, once and first');
+      if (joined === null)
+        throw invalidArgument(
+          'content',
+          'arrived before the consumer joined a subscription',
+          'options in the first message, and only there',
+        );
       if (content?.$case === 'ack') this.#acknowledge(joined.consumer, content.ack.ids);
       else if (content?.$case === 'nack') this.#refuse(joined, content.nack);
       this.readOn();
@@ -168,7 +173,10 @@ class ConsumerCall extends ConsumingCall {
       await out.addStored(dispatched.content, 0, dispatched.content.length, dispatched.attempt - 1);
       if (this.#held.has(id)) {
         const fields = { group: nameOf(target), id };
-        this.#parts.warn('a consumer holds two events with one id, and its first answer will settle the older', fields);
+        this.#parts.warn(
+          'a consumer has two events with the same id in flight; its first ack or nack for that id applies to the older event',
+          fields,
+        );
       }
       this.#held.add(id, dispatched.delivery, dispatched.dueAt);
       if (out.isFull) await this.sendFlushed(out.take(), true);

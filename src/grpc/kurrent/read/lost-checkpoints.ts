@@ -34,7 +34,7 @@ export class LostCheckpoints {
   admit(streamId: string, start: SubscriptionStart): void {
     if (start.kind === 'beginning') this.#streams.delete(streamId);
     if (start.kind !== 'after' || this.#streams.get(streamId)?.includes(start.value) !== true) return;
-    const problem = `revision ${start.value} of stream ${JSON.stringify(streamId)} was lost when the store was restored or forked, and is another event now`;
+    const problem = `revision ${start.value} of stream ${JSON.stringify(streamId)} was lost when the store was restored or forked, and that revision now belongs to a different event`;
     const advice = 'subscribe from the start of the stream';
     throw new CompatibleError(Code.FAILED_PRECONDITION, `${problem}: ${advice}`, 'invalid-position', {});
   }

@@ -188,6 +188,6 @@ export function printPosition({ commit, prepare }: ClientPosition): string {
 
 function untranslatable({ view, commit }: NamedPlace): Error {
   const place = view === null ? `position ${commit}` : `revision ${commit} of ${JSON.stringify(view)}`;
-  const message = `this store was moved from another one, and the import has not seen ${place} there: import again if the source has more events, or start over`;
+  const message = `this store was imported from another store, and the import has not seen ${place} in that source: import again if the source has more events, or read from the start`;
   return new CompatibleError(Code.FAILED_PRECONDITION, message, 'invalid-position', {});
 }

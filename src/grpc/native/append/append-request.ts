@@ -230,7 +230,12 @@ function takeChecks(appends: StreamAppend[], hasDeletions: boolean): StreamCheck
   validateCount(checks.length, 0, limits.streamsPerTransaction, 'appends without events', () => 'appends');
   return checks.map(({ streamId, expectedVersion, ...others }, at) => {
     const prefix = `appends[${first + at}]`;
-    if (Object.keys(others).length > 1) throw invalidArgument(prefix, 'has no events', 'only a stream and its version');
+    if (Object.keys(others).length > 1)
+      throw invalidArgument(
+        prefix,
+        'has no events, so it only checks a version, but it sets further fields',
+        'only stream_id and expected_version',
+      );
     validateUserStreamId(streamId, () => `${prefix}.stream_id`);
     validateExpectedVersion(expectedVersion, () => `${prefix}.expected_version.revision`);
     return { streamId, expectedVersion };

@@ -172,7 +172,7 @@ export class SessionRequest {
 function readTransaction(message: Uint8Array, hasAppend: boolean): AppendRequest | Error {
   if (hasAppend) return invalidArgument('transaction', 'is set together with append', 'only one of them');
   if (message.length >= LARGE_REQUEST_BYTES) {
-    const limit = `${countText(LARGE_REQUEST_BYTES - 1)} bytes in a list, more with AppendTransaction`;
+    const limit = `${countText(LARGE_REQUEST_BYTES - 1)} bytes in an append session; send a larger transaction with AppendTransaction`;
     return invalidArgument('transaction', `has ${countText(message.length)} bytes`, limit);
   }
   try {

@@ -18,7 +18,7 @@ export function asImported(group: GroupCreation, imported: ImportedGroup): Group
   const { annotation, parked } = imported;
   const { source, start } = group;
   if (start.kind !== 'after' && start.kind !== 'beginning') {
-    throw invalidArgument('start', 'is no place', 'after, or nothing, together with imported');
+    throw invalidArgument('start', 'is not valid for an imported consumer group', 'after, or no start');
   }
   if (waitsUntilDue(group.settings)) throw invalidArgument('imported', 'cannot be set with a delay or due times');
   validateText(annotation, 0, ANNOTATION_BYTES, () => 'imported.annotation');
@@ -29,7 +29,11 @@ export function asImported(group: GroupCreation, imported: ImportedGroup): Group
     validateText(reason, 0, IMPORTED_REASON_BYTES, () => `imported.parked[${i}].reason`);
     if (place === undefined) continue;
     if (place >= first || places.has(place)) {
-      throw invalidArgument(`imported.parked[${i}].place`, `is ${place}`, `each place below ${first} once`);
+      throw invalidArgument(
+        `imported.parked[${i}].place`,
+        `is ${place}`,
+        `a position or revision below ${first}, each at most once`,
+      );
     }
     places.add(place);
   }

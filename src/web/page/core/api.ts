@@ -16,7 +16,8 @@ const ATTEMPTS_MAX = 10;
 /** The pause before a call is repeated. */
 export const RETRY_MILLIS = 1_000;
 /** The error if an answer lacks what an exact change needs. */
-export const OLD_LEADER = 'the leader runs a release before 0.9.0: upgrade it, or use the command';
+export const OLD_LEADER =
+  'the leader runs a release before 0.9.0: upgrade it, or use the graveyar command instead of this page';
 const ADDRESS = location.host + location.pathname.replace(/\/[^/]*$/, '');
 
 /** The name of the store that has answered last, or the page's address if the store has none. */

@@ -16,7 +16,7 @@ import { Limits, Reminder, saveRequest, specificWarnings, useRequests } from './
 export function Outcome({ id }: { id: string }): VNode {
   const { lineage = '', user = '' } = useSession();
   const request = useRequests().find((one) => one.id === id);
-  if (request === undefined) return <Notice tone="warning" title="This browser does not know this erasure" />;
+  if (request === undefined) return <Notice tone="warning" title="This browser has no record of this erasure" />;
   if (request.lineage !== lineage) {
     return <Notice tone="warning" title="The store was restored or replaced after this erasure, so repeat it" />;
   }

@@ -52,9 +52,9 @@ export function PastErasures({ to }: { to: string }): VNode {
       <div>
         <h2>Past erasures</h2>
         <p class="note">
-          The state covers the events that a request has erased. The store keeps no selection, so only a new dry run
-          shows whether any are left. The requester is the name that the caller has given, and the audit trail has the
-          signed-in user.
+          The state covers the events that a request has erased. The store does not record how they were selected, so
+          only a new dry run shows whether matching events are left. The requester is the name that the caller has
+          given, and the audit trail has the signed-in user.
         </p>
       </div>
       <Await on={loaded}>
@@ -134,7 +134,7 @@ function State({ position }: { position: number }): VNode {
   const { value, error } = useFeed<string>(async (signal, show) => {
     for (;;) {
       const erasure = await get<Erasure>(`erasures/${position}`, {}, signal);
-      const end = mayKeepCopies(erasure) ? 'copies may remain' : 'off the disks';
+      const end = mayKeepCopies(erasure) ? 'copies may remain' : 'removed from the disks';
       show(erasure.done ? end : 'in progress');
       if (erasure.done) return;
       await sleep(POLL_MILLIS, signal);

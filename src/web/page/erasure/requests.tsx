@@ -109,13 +109,13 @@ export function Limits({ of }: { of: readonly string[] }): VNode {
   return (
     <>
       {specific.length > 0 && (
-        <Notice tone="warning" title="Limits of this erasure">
+        <Notice tone="warning" title="Limitations of this erasure">
           <Sentences of={specific} />
         </Notice>
       )}
       {specific.length < of.length && (
         <details>
-          <summary>Limits of every such erasure</summary>
+          <summary>Limitations of every erasure of this kind</summary>
           <Sentences of={of.filter((warning) => !specific.includes(warning))} />
         </details>
       )}

@@ -53,7 +53,7 @@ export function EventList({ source, params, columns, summary, children }: EventL
         </button>
         <span class="list-state">
           <Badge tone={state === 'Live' ? 'good' : 'plain'}>{state}</Badge>
-          {skips && state === 'Live' && <span class="note"> Too fast to show all</span>}
+          {skips && state === 'Live' && <span class="note"> Events arrive too fast to show them all</span>}
         </span>
         <Jump key={JSON.stringify(source)} source={source} edge={isAscending ? 'since' : 'to'} />
         <Choice of={orderLinks(since, isLive)} chosen={isAscending ? 1 : 0} />

@@ -51,8 +51,8 @@ export function SampleShop(): VNode {
       </p>
       <Action label="Add a sample shop" button="Append the samples" title="Append sample events?" run={run}>
         <p>
-          <strong>A store with samples can take no move from another store</strong>, and no import that keeps its times,
-          even if you delete the samples. Use a new data directory for those.
+          <strong>You cannot move another store into a store with samples</strong>, or import events with their original
+          times, even if you delete the samples. Use a new data directory for those.
         </p>
         <p>This appends {ORDERS} orders of a tea shop, each with a stream for its cart and one for itself.</p>
       </Action>

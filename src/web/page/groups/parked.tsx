@@ -242,7 +242,9 @@ function Settle({ group, parked, filter }: { group: Group; parked?: Parked; filt
     <div class="buttons">
       <Action label={`Replay${all}`} title="Deliver again?" run={(values) => run(values, false)}>
         {selected((what) => ['The consumers of ', <Text of={group.name} />, ' get ', what, ' again.'])}
-        {mayHold && <p>They also get the held events that no failed event precedes then.</p>}
+        {mayHold && (
+          <p>They also get the events that are held behind these, unless an earlier failed event still holds them.</p>
+        )}
       </Action>
       <Action danger label={`Discard${all}`} title="Discard for good?" run={(values) => run(values, true)}>
         {selected((what) => [
@@ -252,7 +254,7 @@ function Settle({ group, parked, filter }: { group: Group; parked?: Parked; filt
           what,
           '. The streams do not change.',
         ])}
-        {mayHold && <Check name="release">Deliver the held events that no failed event precedes then</Check>}
+        {mayHold && <Check name="release">Deliver the held events that no longer wait behind a failed event</Check>}
       </Action>
     </div>
   );

@@ -55,7 +55,12 @@ export function WebhookSection({ group }: { group: Group }): VNode | null {
           {mayPush && webhook && (
             <Action label="Rotate secret" title="Rotate the secret" run={rotate}>
               <SecretField />
-              <Field label="Overlap" name="overlapMillis" value="24h" hint="How long the present secret signs too" />
+              <Field
+                label="Overlap"
+                name="overlapMillis"
+                value="24h"
+                hint="How long requests are also signed with the current secret"
+              />
             </Action>
           )}
           {mayChange(group) && webhook && (
@@ -80,7 +85,12 @@ function WebhookFacts(webhook: WebhookJson): VNode {
           ['URL', <Text of={url} />],
           ['Delivered', <Delivered {...webhook} />, 'since the last change of the leader or the consumer group'],
           ['Owner', <Text of={owner || 'none'} />],
-          ['Secret', overlapMillis > 0 ? `hidden; the previous one signs for ${age(overlapMillis)} more` : 'hidden'],
+          [
+            'Secret',
+            overlapMillis > 0
+              ? `hidden; the previous secret also signs requests for ${age(overlapMillis)} more`
+              : 'hidden',
+          ],
           ['Headers', <Text of={headerNames.join(', ') || 'none'} />],
           ['Authority', hasAuthority ? 'private' : 'public'],
           ['Requests', `up to ${requestsMax} at once, each with up to ${counted(batchMax, 'event')}`],
@@ -113,7 +123,7 @@ export function WebhookFields({ values, webhook }: { values: Values; webhook?: W
         label="Refusals"
         name="refusals"
         value={refusals.join(', ')}
-        hint="The HTTP statuses that blame the event, not the receiver"
+        hint="HTTP statuses that mean that the event is at fault, not the receiver"
       />
       <Check name="setsHeaders">{verb} extra headers</Check>
       {values('setsHeaders') !== '' && (

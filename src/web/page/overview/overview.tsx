@@ -159,7 +159,8 @@ function Restorable({ state: { archive } }: StoreHealth): VNode | null {
   if (archive === undefined) return null;
   const { restorable, lost } = archive;
   const timeOf = (micros: number): VNode => <Time of={new Date(micros / 1000).toISOString()} />;
-  if (restorable === undefined) return <Notice tone="warning" title="The archive has no restorable moment yet" />;
+  if (restorable === undefined)
+    return <Notice tone="warning" title="The archive has no point in time to restore to yet" />;
   return (
     <Table<PeriodJson>
       label="Archive"

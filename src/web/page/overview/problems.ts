@@ -104,7 +104,11 @@ function ofCluster({ state, members, server }: StoreHealth): HealthProblem[] {
   }
   if (state.clusterId === '') {
     const command = { verb: 'cluster bootstrap' };
-    return [bad('This member belongs to no cluster yet', 'Add it to one, or create one from it:', { command })];
+    return [
+      bad('This member belongs to no cluster yet', 'Add this member to a cluster, or create a new cluster from it:', {
+        command,
+      }),
+    ];
   }
   const voters = state.members.filter(({ role }) => role !== 'learner').length;
   const versions = new Set(members?.flatMap(({ version }) => version ?? []));
@@ -122,7 +126,10 @@ function ofCluster({ state, members, server }: StoreHealth): HealthProblem[] {
       (members !== null || state.quarantine !== '') &&
       bad(`${server.name} does not serve clients`, `The reason: ${notReady}. Use another member meanwhile.`),
     versions.size > 1 &&
-      warning('The members run different versions', 'Finish the upgrade: new features wait for the last member.'),
+      warning(
+        'The members run different versions',
+        'Finish the upgrade: new features become available when all members are upgraded.',
+      ),
     insecure.length < state.risks.length &&
       warning(
         'A power failure of the database can lose events',

@@ -139,7 +139,8 @@ function typedFilter(form: HTMLFormElement): QueryParameters | null {
     const input = form.elements.namedItem(name) as HTMLInputElement;
     try {
       const time = input.value.trim() && parseTime(input.value.trim());
-      if (Date.parse(time) <= Date.parse(times[0] ?? '')) throw new Error('This time must be later than the first.');
+      if (Date.parse(time) <= Date.parse(times[0] ?? ''))
+        throw new Error('The end time must be later than the start time.');
       times.push(time);
       input.setCustomValidity('');
     } catch (error) {

@@ -67,8 +67,8 @@ export function EditAcl({ facts }: { facts: StreamFacts }): VNode {
   return (
     <Action label="ACL" button="Set ACL" title={['ACL of ', <Text of={facts.name} />]} run={run}>
       <p>
-        Users and roles, separated by commas. A list decides instead of the roles’ grants. <code>$all</code> is every
-        user, and <code>[]</code> leaves only administrators.
+        Users and roles, separated by commas. A list overrides the grants of the roles. <code>$all</code> is every user,
+        and <code>[]</code> leaves only administrators.
       </p>
       {ACL_LABELS.map(([list, label]) => (
         <Field

@@ -77,7 +77,7 @@ it.each<[string, (client: KurrentDBClient) => Promise<unknown>]>([
   ],
   ['$tb is beyond the end', (client) => client.setStreamMetadata('s-1', { truncateBefore: 3 })],
   [
-    'a lower $tb',
+    '$tb was lowered',
     (client) => Array.fromAsync([2, 1], (truncateBefore) => client.setStreamMetadata('s-1', { truncateBefore })),
   ],
   [
@@ -85,7 +85,7 @@ it.each<[string, (client: KurrentDBClient) => Promise<unknown>]>([
     (client) => client.tombstoneStream('s-1').then(() => client.setStreamMetadata('s-1', {})),
   ],
   [
-    'a consumer holds two events',
+    'a consumer has two events',
     async (client) => {
       await client.appendToStream('s-2', first);
       const settings = persistentSubscriptionToStreamSettingsFromDefaults({ startFrom: START, resolveLinkTos: true });

@@ -71,7 +71,7 @@ it('takes source positions only during a move, which begins only in a new store'
   await expect(record.save(NOTHING)).rejects.toThrow('no move is in progress');
   const used = (await forkedService()).client();
   await used.append('s', [{ type: 't' }]);
-  await expect(moveInto(used)).rejects.toThrow('a store with events of applications');
+  await expect(moveInto(used)).rejects.toThrow('this store already has events of applications');
 });
 
 it('survives a record that makes no sense, and an event of an application among imported ones', async () => {
@@ -80,7 +80,7 @@ it('survives a record that makes no sense, and an event of an application among 
   const record = await moveInto(client);
   const write = (streamId: string, type: string, sequence = true) =>
     client.transaction([{ streamId, events: [{ type, data: { end: 1, deltas: ['x'] } }] }], { sequence });
-  await expect(write('$graveyar-move', '$move-saved')).rejects.toThrow('do not change a move');
+  await expect(write('$graveyar-move', '$move-saved')).rejects.toThrow('neither begin nor complete a move');
   await expect(write('$graveyar-move', '$move-completed', false)).rejects.toThrow('reserved');
   await expect(write('$graveyar-move-notes', 'other')).rejects.toThrow('reserved');
   for (const name of ['progress', 'links-$et-a']) await write(`$graveyar-move-${name}`, '$move-saved');
@@ -124,5 +124,5 @@ it('lets a user who may read and append to all streams move, until applications 
   await record.begin();
   await record.complete();
   await other.append('s', [{ type: 't' }]);
-  await expect(record.begin()).rejects.toThrow('a store with events of applications');
+  await expect(record.begin()).rejects.toThrow('this store already has events of applications');
 });

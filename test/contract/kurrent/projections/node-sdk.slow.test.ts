@@ -125,7 +125,7 @@ it('a $stream_by_category of an earlier release goes on with links, and its read
   await own.serverProjections.state(name, { atLeast: 'end' });
   expect(await read('$category-a')).toMatchObject([{ streamId: 'a-1', type: 't' }]);
   await client.createProjection('reader', 'fromStream("$category-a")');
-  expect((await client.getProjectionStatus('reader')).stateReason).toContain('has links to first events');
+  expect((await client.getProjectionStatus('reader')).stateReason).toContain('contains links to the first event');
 });
 
 it("a state of text is shown as the JSON that it has, under KurrentDB's rules", async () => {

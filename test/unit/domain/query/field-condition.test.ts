@@ -15,9 +15,12 @@ it.each([
 });
 
 it.each([
-  ['is not one condition', ['', 'a', '=1', 'a=', 'a=>1', 'a<>1', 'a===1', "a='x'", 'a="x', 'a="\\x"', 'a in (1,2)']],
   [
-    'is not one condition',
+    'is not a single valid condition',
+    ['', 'a', '=1', 'a=', 'a=>1', 'a<>1', 'a===1', "a='x'", 'a="x', 'a="\\x"', 'a in (1,2)'],
+  ],
+  [
+    'is not a single valid condition',
     ['a not in 1', 'a=1 and b=2', 'a=1 or has b', 'a=1 and b in 2', 'has a and has b', 'has a=1'],
   ],
   ['has a JSONPath', ['$.a=1', 'has a[*].b', 'a[0]>1']],

@@ -127,7 +127,7 @@ it('goes by the newest event on a new leader whose clock is behind', async () =>
   const next = new ConsumerGroups({ pipeline, store, clock });
   onTestFinished(() => next.stop().then(() => pipeline.stop()));
   const { revisions } = await consume(next);
-  expect(warn.mock.lastCall?.[0]).toContain('deadlines wait');
+  expect(warn.mock.lastCall?.[0]).toContain('delays end that much later');
   await wait(DAY + 30 * MINUTE - 1);
   expect(revisions).toEqual([0]);
   await wait(1);

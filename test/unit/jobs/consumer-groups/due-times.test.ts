@@ -143,7 +143,7 @@ it('seeks by due times, and skips no event that is not due', async () => {
     expect(await seek(scene, to)).toMatchObject({ repeatedMax: 0, skippedMax: to.kind === 'end' ? 3 : 0 });
     expect(await scene.status()).toMatchObject({ lagEvents: 0, waitingEvents: 1 });
   }
-  await expect(seek(scene, { kind: 'after', value: 0 })).rejects.toThrow('goes by due times');
+  await expect(seek(scene, { kind: 'after', value: 0 })).rejects.toThrow('delivers events by their due times');
   await scene.consume();
   await scene.wait(5 * HOUR);
   expect(scene.taken()).toEqual([0]);

@@ -102,7 +102,8 @@ describe('a transaction in a list', () => {
     expect(await readAll(single({ appends }))).toMatchObject([
       {
         append: {
-          message: 'transaction: has 65,536 bytes; allowed: 65,535 bytes in a list, more with AppendTransaction',
+          message:
+            'transaction: has 65,536 bytes; allowed: 65,535 bytes in an append session; send a larger transaction with AppendTransaction',
         },
       },
       { correlationId: 1, isTransaction: true, append: { streams: [{ streamId: 's' }] } },

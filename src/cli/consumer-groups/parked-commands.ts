@@ -54,7 +54,7 @@ export function addParkedCommands(groups: Command, terminal: Terminal): void {
   const discard = groups.command('discard').description('discard parked events for good').argument('<name>');
   addSelectionFlags(discard)
     .option('--all', 'discard all parked events')
-    .option('--release-held', 'replay the held events that no failed event precedes then')
+    .option('--release-held', 'also replay the held events that are no longer behind a failed event')
     .option('--yes', 'do not ask for confirmation')
     .action((name: string, flags: SelectionFlags) => {
       const { all = false, releaseHeld = false } = flags;

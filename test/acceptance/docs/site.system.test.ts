@@ -139,6 +139,14 @@ it('shows all columns of each table on a laptop', async () => {
   }
 });
 
+it('says on its home page what the product is, with code that fits on a laptop', async () => {
+  const page = await visit('', { viewport: { width: 1280, height: 900 } });
+  await started(page);
+  expect(await page.locator('main p').first().innerText()).toContain('event store');
+  const hidden = '[...document.querySelectorAll("main pre")].map((block) => block.scrollWidth - block.clientWidth)';
+  expect(new Set(await page.evaluate<number[]>(hidden))).toEqual(new Set([0]));
+});
+
 it('shows placeholders and braces as they are written, and follows links as GitHub does', async () => {
   const page = await visit('sample.html');
   const text = await page.locator('main').innerText();

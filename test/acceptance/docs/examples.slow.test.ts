@@ -63,7 +63,7 @@ async function runProgram(reader: Reader, { text }: CodeBlock): Promise<void> {
 }
 
 describe.each([
-  { name: 'the README', pages: ['README.md'] },
+  { name: 'the README', pages: ['README.md', 'docs/README.md'] },
   { name: 'the manual', pages: ['docs/start.md', ...applicationPages, PROGRAM] },
 ])('a reader of $name', ({ pages }) => {
   let reader: Reader;

@@ -83,7 +83,7 @@ export class ArchiverInstance implements JobInstance {
     this.#fence = new FencedCheckpoint({ ...parts, random: randomFraction }, ARCHIVE_STREAM, stored.revision);
     this.#appends = new LastError('archive', parts, first.error);
     this.#maintenance = new LastError('erase, merge or prune in the archive', parts, null);
-    this.#moments = new LastError('determine which points in time can be restored', parts, null);
+    this.#moments = new LastError('find the restorable moments', parts, null);
     this.#scrub = new ArchiveScrub(parts.clock);
     this.#feeding = this.#keepFeeding();
     this.recording = this.#keepRecording();

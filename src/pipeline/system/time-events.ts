@@ -43,7 +43,7 @@ export function appendTimeEvents({ pipeline, store, clock, logger, leads }: Time
     await appendTimeEvent(pipeline, signal);
   };
   const task = {
-    task: 'append the time event that lets events expire while the disk is full',
+    task: 'advance the time of a full store',
     clock,
     logger,
     signal,

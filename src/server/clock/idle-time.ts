@@ -47,7 +47,7 @@ export async function keepIdleTime(
   // The time is saved often, so that most of the allowed clock step remains for the downtime.
   const pauseMillis = Math.min(PAUSE_MILLIS_MAX, maxClockStep / 8);
   const task = {
-    task: 'save the time at which the store last ran',
+    task: 'note the time of an idle store',
     clock,
     logger,
     signal: stopped.signal,

@@ -41,7 +41,7 @@ export const RULES = {
   'a read model is rebuilt after a restore': ['applications/read-models.md', 'reject with a `StoreChangedError`'],
   'a restored webhook waits': ['applications/consumer-groups/webhooks.md', 'A restored or forked store does not push'],
   'hidden events are skipped for good': ['operating/security.md', 'It skips the other events, until you seek back'],
-  'a deleted stream forgets its ids': ['operating/copying.md', 'has forgotten its ids'],
+  'a deleted stream forgets its ids': ['operating/copying.md', 'So are the events of a stream that was deleted'],
   'an export does not resume in another history': ['operating/copying.md', 'or if a restore has lost exported events'],
 } as const;
 

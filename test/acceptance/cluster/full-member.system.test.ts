@@ -95,12 +95,16 @@ it('a member that uses its reserve takes the snapshot that frees its disk', OPTI
 });
 
 it('a member without a reserve keeps its data until a new copy fits, and a majority has it', OPTIONS, async () => {
-  const { cluster, client, id, fill, leave, healed, logged, readyz } = await withSmallMember();
+  const { cluster, client, disk, id, fill, leave, healed, logged, readyz } = await withSmallMember();
   await fill('bulk', 40);
   await fill('more', 2);
   await leave(3, 'exhausted');
   await client.deleteStream('more');
-  await eventually('the refusal', () => logged(0, 'its disk is too small for the data'));
+  await eventually('the refusal', async () => {
+    // A flush that was under way frees RocksDB's log, which would leave the member enough room.
+    await disk.shrink(3 * MiB);
+    return logged(0, 'its disk is too small for the data');
+  });
   expect(await readyz()).toContain('its disk is full');
 
   await client.deleteStream('bulk');

@@ -18,7 +18,8 @@ afterAll(() => directory.remove());
 
 async function codeOf(release: ReleaseName | null): Promise<typeof Records & typeof Repair & typeof Copy> {
   const root = release === null ? ROOT : checkOutRelease(release).root;
-  const files = ['cluster/rollback-detection/peer-records', 'cluster/self-repair', 'transfer/copy/ports'];
+  const copy = release === null ? 'tools/copy/ports' : 'transfer/copy/ports';
+  const files = ['cluster/rollback-detection/peer-records', 'cluster/self-repair', copy];
   const modules: unknown[] = await Promise.all(files.map((file) => import(`${root}/src/${file}.ts`)));
   return Object.assign({}, ...modules) as ReturnType<typeof codeOf>;
 }

@@ -248,7 +248,7 @@ describe('a connection is closed, and the log says why', () => {
     const unfinished = 'GET /health/live HTTP/1.1\r\nhost: a';
     const connections = [socket(unfinished), socket(unfinished)];
     expect(await overHttp1(`${origin}/health/live`)).toBe('204');
-    await logged('takes 2 connections');
+    await logged('accepts at most 2 in total');
     connections.push(socket(''));
     await eventually('the end of the connections', () => {
       clock.advance(HTTP_MILLIS / 10);

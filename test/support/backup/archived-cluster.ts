@@ -11,6 +11,7 @@ import { startArchiver } from '../../../src/jobs/archive/archiver.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { delay, systemClock } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
+import { unlessAborted } from '../../../src/lib/flow/deadline.ts';
 import { MiB } from '../../../src/lib/sizes.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
@@ -81,6 +82,8 @@ export class ArchivedCluster {
   writes = 0;
   readonly #directory: TemporaryDirectory;
   readonly #members = new Map<string, ArchivingMember>();
+  /** A member that stops does not wait for its target, so these may still create files. */
+  readonly #creations: Promise<void>[] = [];
   #changes = 1_000_000;
   /** Added to the monotonic time of the archivers, so that their periodic work is due. */
   skippedMillis = 0;
@@ -99,6 +102,7 @@ export class ArchivedCluster {
     } finally {
       await Promise.all([...scene.#members.values()].map((member) => member.stop()));
       await scene.cluster.stop();
+      await Promise.allSettled(scene.#creations);
       await scene.#directory.remove();
     }
   }
@@ -124,7 +128,7 @@ export class ArchivedCluster {
         ...{ ...parts, own, memoryBytes: 8 * MiB, readKey: () => Promise.resolve(key) },
         clock: { ...fastClock, monotonicMillis: () => fastClock.monotonicMillis() + this.skippedMillis },
         onCurrent: (time) => watch.noteCurrent(time),
-        openTarget: async (signal) => this.#faulty(await openTarget(target, { ...TARGET_OPTIONS, signal })),
+        openTarget: (signal) => this.#openFaulty(target, signal),
       });
     const stop = async (): Promise<void> => {
       this.#members.delete(name);
@@ -216,9 +220,18 @@ export class ArchivedCluster {
     return () => rename(`${this.target}-away`, this.target);
   }
 
-  #faulty(target: BackupTarget): BackupTarget {
+  async #openFaulty(url: string, signal: AbortSignal): Promise<BackupTarget> {
+    const target = await openTarget(url, { ...TARGET_OPTIONS, signal });
+    const neverAborted = await openTarget(url, TARGET_OPTIONS);
+    const create = (work: () => Promise<void>): Promise<void> =>
+      unlessAborted(signal, () => {
+        const creation = work();
+        this.#creations.push(creation);
+        return creation;
+      });
     return {
       ...target,
+      prepare: (folder) => create(() => neverAborted.prepare(folder)),
       oldVersions: () => Promise.resolve(this.oldVersions),
       write: async (path, bytes) => {
         this.writes += 1;
@@ -226,7 +239,7 @@ export class ArchivedCluster {
         while (this.fault === 'hangs' || (isMaintenance && this.fault === 'hangs-on-maintenance'))
           await delay(systemClock, 5, target.signal);
         if (this.fault === 'refuses') throw new BackupError('UNAVAILABLE', `request ${this.writes} was refused`);
-        await target.write(path, bytes);
+        await create(() => neverAborted.write(path, bytes));
       },
     };
   }

@@ -290,6 +290,13 @@ export function readModelSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): voi
     await expect(readModel.metrics({ signal: abort.signal })).rejects.toBe(abort.signal.reason);
   });
 
+  it('reports its metrics after 5 seconds if the database gives no answer', async () => {
+    const { warnings, db, define } = await scene(1);
+    const readModel = define({ database: { ...db.open(), checkpoint: () => new Promise(() => undefined) } });
+    expect(await readModel.metrics()).toMatchObject({ lagPositions: NaN, handled: 0 });
+    expect(warnings).toEqual([expect.stringMatching(/^the lag of .* is unknown: .*\b5(000 ms| s)/)]);
+  });
+
   it('reports a failed run that no checkpoint could keep, and each new cause of an unknown lag', async () => {
     const { warnings, db, define } = await scene(1);
     await define().run(ONCE);

@@ -143,7 +143,9 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
   return pipelineOver(reads, (target, signal) => subscriptions.subscribe(target, signal));
 }
 
-function readMethods({ readStream, readAll, loadStream, loadAll, listStreams, metadata }: Reads) {
+type ReadMethods = Pick<Reads, 'readStream' | 'readAll' | 'loadStream' | 'loadAll' | 'listStreams' | 'metadata'>;
+
+function readMethods({ readStream, readAll, loadStream, loadAll, listStreams, metadata }: Reads): ReadMethods {
   return { readStream, readAll, loadStream, loadAll, listStreams, metadata };
 }
 
@@ -152,13 +154,11 @@ function readMethods({ readStream, readAll, loadStream, loadAll, listStreams, me
  * still deliver events that the caller was told are gone.
  */
 function answered(store: Store, { streams }: AppendParts, appended: Results, signal: AbortSignal): Results {
-  return streams.some(mayRemove) ? onceVisible(store, appended, signal) : appended;
-}
-
-async function onceVisible(store: Store, appended: Results, signal: AbortSignal): Results {
-  const results = await appended;
-  const end = Math.max(...results.map(({ lastPosition }) => lastPosition + 1));
-  // The append is durable even if the wait fails.
-  await store.waitForApplied(end, signal).catch(() => undefined);
-  return results;
+  if (!streams.some(mayRemove)) return appended;
+  return appended.then(async (results) => {
+    const end = Math.max(...results.map(({ lastPosition }) => lastPosition + 1));
+    // The append is durable even if the wait fails.
+    await store.waitForApplied(end, signal).catch(() => undefined);
+    return results;
+  });
 }

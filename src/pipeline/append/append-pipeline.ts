@@ -33,7 +33,7 @@ import { DEFAULT_APPEND_OPTIONS } from './append-options.ts';
 import type { Wanted } from './append-lanes.ts';
 import type { AppendOptions } from './append-options.ts';
 import { ImportWait } from '../import/await-import.ts';
-import { GroupImports } from '../import/group-imports.ts';
+import { GroupImports, withImportNeeds } from '../import/group-imports.ts';
 import { DOUBT_STREAM } from '../system/doubt-marks.ts';
 import { ConditionChecks } from './conditions/condition-checks.ts';
 import { HOLD_MILLIS } from './conditions/condition-progress.ts';
@@ -214,7 +214,7 @@ export class AppendPipeline {
     this.#options.observer.queueMeasured(this.#admission.count, this.#admission.bytes, this.#groups.count);
     const { needsMarks } = this.#eventClock;
     const { streams } = this.importWait;
-    const need = needOf(group, needsMarks ? [...streams, DOUBT_STREAM] : streams);
+    const need = withImportNeeds(needOf(group, needsMarks ? [...streams, DOUBT_STREAM] : streams), group);
     try {
       const inFlight = await this.#makeRoom();
       const refusing = refuseLostRevisions(group, this.#store);

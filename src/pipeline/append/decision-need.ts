@@ -14,7 +14,6 @@ export function needOf(group: readonly PendingAppend[], ownStreams: readonly str
   const streams = new Map<string, ProposedEvent[]>();
   for (const streamId of ownStreams) streams.set(streamId, []);
   const documents: string[] = [];
-  let firstRevisions: Map<string, number> | undefined;
   const needHead = (streamId: string): void => {
     if (!streams.has(streamId)) streams.set(streamId, []);
   };
@@ -24,15 +23,10 @@ export function needOf(group: readonly PendingAppend[], ownStreams: readonly str
   };
   for (const { append } of group) {
     for (const part of append.streams) {
-      const { streamId, events, firstRevision } = part;
+      const { streamId, events } = part;
       const known = streams.get(streamId);
       if (known === undefined) streams.set(streamId, [...events]);
       else for (const event of events) known.push(event);
-      if (firstRevision !== undefined) {
-        firstRevisions ??= new Map();
-        const firstKept = part.leavesEmpty === true ? firstRevision + 1 : firstRevision;
-        firstRevisions.set(streamId, Math.max(firstKept, firstRevisions.get(streamId) ?? 0));
-      }
       if (part.change === undefined && part.erasure === undefined) {
         if (countsMetadata(part.expectedVersion)) needVersion(part);
         continue;
@@ -44,6 +38,5 @@ export function needOf(group: readonly PendingAppend[], ownStreams: readonly str
     }
     append.checks?.forEach(needVersion);
   }
-  if (firstRevisions !== undefined) return { streams, documents, firstRevisions };
   return documents.length === 0 ? { streams } : { streams, documents };
 }

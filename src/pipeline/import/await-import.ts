@@ -35,24 +35,22 @@ export class ImportWait {
   /** The streams whose heads {@link isAwaitedIn} needs among the facts. */
   readonly streams: readonly string[];
   readonly #store: StoreReads;
-  readonly #isSet: boolean;
 
   /** `isSet` is the value of the flag. */
   constructor(store: StoreReads, isSet: boolean) {
     this.#store = store;
-    this.#isSet = isSet;
     this.streams = isSet ? [IMPORT_STREAM] : [];
   }
 
   /** Whether the wait goes on, as far as this member has applied. */
   async isAwaited(): Promise<boolean> {
-    if (!this.#isSet) return false;
+    if (this.streams.length === 0) return false;
     return !(await this.#store.loadForDecision({ streams: new Map([[IMPORT_STREAM, []]]) })).heads.has(IMPORT_STREAM);
   }
 
   /** Whether the wait goes on when a group begins. */
   isAwaitedIn(facts: DecisionFacts, inFlight: InFlightState): boolean {
-    return this.#isSet && !facts.heads.has(IMPORT_STREAM) && inFlight.stream(IMPORT_STREAM) === undefined;
+    return this.streams.some((streamId) => !facts.heads.has(streamId) && inFlight.stream(streamId) === undefined);
   }
 }
 

@@ -2,7 +2,7 @@
  * What imports change in the decisions of one group: the times of events, and the rules for the
  * parts of a sequence. Synchronous, like the decisions.
  */
-import type { Append, AppendResult, DecidedAppend } from '../../domain/append.ts';
+import type { Append, AppendResult, DecidedAppend, DecisionNeed } from '../../domain/append.ts';
 import type { DecisionView } from '../../domain/decision-view.ts';
 import { StoreError } from '../../domain/errors.ts';
 import { jumpRemovesEvents } from '../../domain/removal/decide-jump.ts';
@@ -13,7 +13,7 @@ import { AHEAD_MICROS } from '../../lib/checked-clock.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { GroupTime } from '../append/event-clock.ts';
-import type { Answer, Veto } from '../append/pending-append.ts';
+import type { Answer, PendingAppend, Veto } from '../append/pending-append.ts';
 import type { Importer } from '../event-pipeline.ts';
 import { END_OF_IMPORT, keepsTime } from './await-import.ts';
 
@@ -24,6 +24,20 @@ import { END_OF_IMPORT, keepsTime } from './await-import.ts';
 const COPIED_BYTES_MAX = 4 * MiB;
 /** The time 0 stands for a store without events. */
 const EARLIEST_MICROS = 1;
+
+/** Adds what must be loaded for the appends of the group that name their first revision. */
+export function withImportNeeds(need: DecisionNeed, group: readonly PendingAppend[]): DecisionNeed {
+  let firstRevisions: Map<string, number> | undefined;
+  for (const { append } of group) {
+    for (const { streamId, firstRevision, leavesEmpty } of append.streams) {
+      if (firstRevision === undefined) continue;
+      firstRevisions ??= new Map();
+      const firstKept = leavesEmpty === true ? firstRevision + 1 : firstRevision;
+      firstRevisions.set(streamId, Math.max(firstKept, firstRevisions.get(streamId) ?? 0));
+    }
+  }
+  return firstRevisions === undefined ? need : { ...need, firstRevisions };
+}
 
 export class GroupImports {
   readonly #wasAwaited: boolean;

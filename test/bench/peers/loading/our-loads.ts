@@ -6,21 +6,24 @@ import { GraveyarClient, WrongExpectedVersionError } from '../../../../src/clien
 import { ReadResp } from '../../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 import { EventStoreService, ReadStreamRequest } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { encodeFields, pathOf } from '../../../support/kurrent/sample-calls.ts';
+import { repeat, upTo } from '../../measure.ts';
 import type { Load } from '../../measure.ts';
 import { repeatCall } from '../clients.ts';
 import { PAYLOAD } from '../prepared-requests.ts';
 import { anyOrder, anyOrderOfCommands, checked, ORDER_EVENTS, shopEvent, tagsOf, WARM_SHARE } from './data.ts';
 import type { ShopRead } from './data.ts';
 
-function withSdk(prepare: (client: GraveyarClient) => () => Promise<unknown>): Load {
+type Call = () => Promise<unknown>;
+
+function withSdk(prepare: (client: GraveyarClient) => Call | Promise<Call>): Load {
   return async (address, shape, window) => {
     using client = new GraveyarClient(address);
-    return await repeatCall(prepare(client), shape, window);
+    return await repeatCall(await prepare(client), shape, window);
   };
 }
 
 /** A call for each read, as generated clients make it. */
-function withGrpc(prepare: (client: Client) => () => Promise<unknown>): Load {
+function withGrpc(prepare: (client: Client) => Call): Load {
   return (address, shape, window) => {
     const client = new Client(address, credentials.createInsecure());
     return repeatCall(prepare(client), shape, window).finally(() => client.close());
@@ -76,7 +79,7 @@ const parsed = (data?: Uint8Array): unknown => JSON.parse(decoder.decode(data));
 /** The SDK keeps the state of these streams. They are others, because they grow long. */
 const KEPT_STREAMS = 5_000;
 
-export const commandWithKeptState = withSdk((client) => {
+export const commandWithKeptState = withSdk(async (client) => {
   const counter = client.typed<{ type: 'bench'; data: string }>().commandHandler(
     {
       initialState: () => 0,
@@ -87,7 +90,10 @@ export const commandWithKeptState = withSdk((client) => {
   );
   const data = PAYLOAD.toString().slice(2);
   let made = 0;
-  return () => counter.handle(`kept-${made++ % KEPT_STREAMS}`, data);
+  const command: Call = () => counter.handle(`kept-${made++ % KEPT_STREAMS}`, data);
+  // Each turn has a new client, and a slow machine would spend the whole turn filling its cache.
+  await repeat(16, upTo(KEPT_STREAMS), command);
+  return command;
 });
 
 export const readStream = withGrpc((client) => {

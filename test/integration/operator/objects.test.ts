@@ -116,7 +116,7 @@ describe.each<Subject>([
     await scene.withdraw('billing', 'twin');
     await scene.withdraw('billing', 'thing');
     const renamed = await apply({ ...spec('apple'), name: 'thing' }, { name: 'twin' });
-    expect(renamed).toMatchObject({ reason: 'NameTaken', message: containing(`was left by ${kind} thing`) });
+    expect(renamed).toMatchObject({ reason: 'NameTaken', message: containing(`left behind by ${kind} thing`) });
     await scene.withdraw('billing', 'twin');
     expect(await apply(rival, { namespace: 'sales' })).toMatchObject({ message: containing('another namespace') });
     await apply(rival, { namespace: 'sales', metadata: DELETED });

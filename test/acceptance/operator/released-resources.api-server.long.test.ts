@@ -95,7 +95,10 @@ it.each(RELEASES)('the custom resources of %s are taken over whole', { timeout: 
   expect(status).not.toHaveProperty('founder');
   expect(claims).toHaveLength(1);
   expect(await cluster.uids('persistentvolumeclaims')).toEqual(claims);
-  expect(await cluster.uids('secrets')).toEqual(secrets);
+  expect(status?.security).toBe(before?.status?.security);
+  // The first release had no Secrets. Until it hibernates, its cluster has the default mode, for
+  // which the operator issues some.
+  if (release !== RELEASES[0]) expect(await cluster.uids('secrets')).toEqual(secrets);
   // Without their conditions, only the new operator can report that the resources work.
   for (const one of working) {
     await api.patch(`${pathOf(one)}/${one.metadata.name}/status`, { status: { conditions: null } });
